@@ -47,6 +47,46 @@ public sealed class ReplicaCountTests
 
     [Theory]
     [BothHosts]
+    public async Task A_sole_founder_that_lost_its_disk_founds_nothing_while_the_other_nodes_are_down(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 3, OneFounder + "\ncluster.needs-all-founders = on").StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await UntilAsync(async () => (await cluster.RunAsync("put", "key", "value", "--space", "orders")).ExitCode == 0);
+        await UntilAsync(async () => (await cluster.RunAsync("health", "--strict")).ExitCode == 0 && await HasThreeConfigVotersAsync(client));
+        await Task.WhenAll(cluster.KillAsync(2), cluster.KillAsync(3));
+
+        await cluster.WipeAsync(1);
+        await cluster.StartAsync(1);
+        await UntilAsync(async () => await cluster.StatusAsync(1) is var status && (!status.Foundings.IsEmpty || WaitsForOthers(status)));
+        Assert.Empty((await cluster.StatusAsync(1)).Foundings);
+
+        await Task.WhenAll(cluster.StartAsync(2), cluster.StartAsync(3));
+        await UntilAsync(async () => (await cluster.RunAsync("health", "--strict")).ExitCode == 0);
+        Assert.Contains("value", await cluster.SucceedsAsync("get", "key", "--space", "orders"), StringComparison.Ordinal);
+
+        static bool WaitsForOthers(NodeStatus status) =>
+            status.Problems.Any(problem => problem.Description.Contains("only when all of n1, n2, n3 run", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_cluster_grows_although_its_founder_takes_no_replicas(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 4, OneFounder)
+        {
+            Overrides = node => node == 1 ? "actorphysics.node.takes-replicas = off" : "",
+        }.StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var control = new ControlClient(client);
+
+        await UntilAsync(() => HasThreeConfigVotersAsync(client));
+        await UntilAsync(async () => await control.DescribeAsync("orders") is not null && (await MembersOfShardsAsync(control)).All(count => count == 3));
+
+        Assert.Equal([2UL, 3, 4], (await control.NodesAsync()).Select(each => each.Node.Node.Value));
+    }
+
+    [Theory]
+    [BothHosts]
     public async Task A_backup_of_one_node_grows_when_it_is_restored_on_three(Host host)
     {
         await using HostCluster old = await new HostCluster(Host.Standalone, nodes: 1, OneFounder).StartAsync();

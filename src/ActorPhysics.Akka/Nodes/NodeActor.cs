@@ -322,7 +322,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         }
 
         Dictionary<GroupId, Task<bool>> rules = _rules.Start(_core, _roster);
-        foreach ((GroupOrigin group, ReplicaId replica) in _core.Replicas.Residents.Where(resident => resident.Group.Charter is null || _core.Control is not null))
+        bool runsShards = _core.Control is not null && options.Node.TakesReplicas;
+        foreach ((GroupOrigin group, ReplicaId replica) in _core.Replicas.Residents.Where(resident => resident.Group.Charter is null || runsShards))
         {
             try
             {

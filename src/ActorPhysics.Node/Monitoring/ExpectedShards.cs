@@ -22,7 +22,7 @@ internal sealed class ExpectedShards(NodeCore node) : IExpectedShards
 
     public IEnumerable<NodeProblem> Problems =>
         _missing is { } missing ? missing.Where(shard => !TakesPartIn(shard.Group)).GroupBy(shard => shard.IsOnlyCopy, (isOnlyCopy, shards) => Describe([.. shards], isOnlyCopy))
-        : node.Reporter is not null && node.Loop.Now < _waitsUntil && (IsRestoring || HasNoData)
+        : node is { Reporter: not null, Options.Node.TakesReplicas: true } && node.Loop.Now < _waitsUntil && (IsRestoring || HasNoData)
             ? [new NodeProblem($"{node.Id} {Plight}, and has not heard from the config group which shards it should hold", BlocksReadiness: true)]
         : [];
 

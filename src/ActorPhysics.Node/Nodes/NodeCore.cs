@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Outbox;
@@ -96,17 +97,16 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Archive = ArchiveWatch.IsWanted(options) ? new ArchiveWatch(this) : null;
         Capacity.Policies = Policies;
         Admin = new AdminRequests(this, _recovery, _replacer);
-        if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
+        if (Origins.TryFind(options.Config.Group, out GroupOrigin? config) && (options.Node.TakesReplicas || ConfigFounders.Contains(Id)))
         {
             Reporter = NewReporter(config);
             ConfigPolicy policy = options.ConfigPolicy ?? options.Config.ToPolicy(DeclaredSpaces.ToCreate);
-            int founders = options.MembersOf(options.Groups.First(group => group.Id == config.Id)).Length;
             Control = new ControlDesk(
                 config.Id,
                 policy with
                 {
                     HasBackup = options.Cluster.RestoreFrom is not null,
-                    GrowsConfigGroup = options.Config.AutoGrow && founders < Growth.Copies,
+                    GrowsConfigGroup = options.Config.AutoGrow && ConfigFounders.Length < Growth.Copies,
                 },
                 ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
                 Reporter,
@@ -221,7 +221,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public IEntityRuntime? Entities => field ??= Ports.Entities?.Invoke(this);
 
-    /// <summary>Null without a config group, and on a node that takes no replicas from it.</summary>
+    /// <summary>Null without a config group, and on a node that neither takes replicas from it nor is one of its founders.</summary>
     public NodeReporter? Reporter { get; }
 
     /// <summary>Null until the node begins an orderly stop.</summary>
@@ -231,6 +231,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     /// <inheritdoc cref="Reporter"/>
     public ControlDesk? Control { get; }
+
+    private ImmutableArray<NodeId> ConfigFounders => Options.MembersOf(Options.Groups.First(group => group.Id == Options.Config.Group));
 
     /// <summary>Who this process is in handshakes and in its status.</summary>
     public static LocalNode NewRun(NodeOptions options) => new(
@@ -326,7 +328,12 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     private NodeReporter NewReporter(GroupOrigin config) => new(
         Loop,
-        new ReportingNode(Id, Options.OwnNode.Name, Options.OwnNode.Address.ToString(), new ZoneName(Options.Node.Zone), Options.Node.Weight),
+        new ReportingNode(
+            Id,
+            Options.OwnNode.Name,
+            Options.OwnNode.Address.ToString(),
+            new ZoneName(Options.Node.Zone),
+            Options.Node.TakesReplicas ? Options.Node.Weight : NodeReport.NoWeight),
         Options.Config.ReportInterval,
         Directory,
         new ReportGuard(this, this),
@@ -336,6 +343,6 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         IsConnected = peer => Ports.Network.IsConnected(peer),
         DeclinesLeaders = new LeaderFitness(this).DeclinesAll,
         DeclinedGroups = () => LeaderFitness.UnfitGroupsOf(this),
-        Shards = ExpectedShards,
+        Shards = Options.Node.TakesReplicas ? ExpectedShards : null,
     };
 }

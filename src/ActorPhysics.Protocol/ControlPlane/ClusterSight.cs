@@ -46,6 +46,9 @@ internal sealed class ClusterSight
 {
     private readonly SortedDictionary<NodeId, NodeSight> _nodes = [];
 
+    // Members of the config group that take no replicas. They are not registered, and only growth needs to know of them.
+    private readonly SortedDictionary<NodeId, NodeSight> _weightless = [];
+
     // By incarnation: the members of one that was given up may still have a leader among themselves, and who leads says what changed only once.
     private readonly SortedDictionary<GroupId, List<GroupSight>> _groups = [];
 
@@ -53,6 +56,12 @@ internal sealed class ClusterSight
     private readonly SortedDictionary<GroupId, SortedSet<NodeId>> _ordered = [];
 
     public IReadOnlyDictionary<NodeId, NodeSight> Nodes => _nodes;
+
+    /// <summary>What was heard of a node, whether it takes replicas or not; null if nothing.</summary>
+    public NodeSight? Of(NodeId node) => _weightless.GetValueOrDefault(node) ?? _nodes.GetValueOrDefault(node);
+
+    /// <summary>Whether the node's last report said that it takes no replicas.</summary>
+    public bool IsWeightless(NodeId node) => _weightless.ContainsKey(node);
 
     /// <summary>The nodes to which a replica of the group was ordered.</summary>
     public IEnumerable<NodeId> OrderedTo(GroupId group) => _ordered.TryGetValue(group, out SortedSet<NodeId>? nodes) ? nodes : [];
@@ -79,7 +88,7 @@ internal sealed class ClusterSight
 
     /// <summary>Whether either node has reported that it has no connection to the other.</summary>
     public bool IsLinkDown(NodeId one, NodeId other) =>
-        _nodes.GetValueOrDefault(one)?.Unlinked.Contains(other) == true || _nodes.GetValueOrDefault(other)?.Unlinked.Contains(one) == true;
+        Of(one)?.Unlinked.Contains(other) == true || Of(other)?.Unlinked.Contains(one) == true;
 
     /// <summary>
     /// The replica that a change which came to nothing left on the node; null when there is none. It may have heard its group, in an entry that was
@@ -102,9 +111,16 @@ internal sealed class ClusterSight
 
     public void Learn(MonotonicTime now, NodeReport report)
     {
-        if (!_nodes.TryGetValue(report.Node, out NodeSight? sight))
+        SortedDictionary<NodeId, NodeSight> known = _weightless;
+        if (report.Weight != NodeReport.NoWeight)
         {
-            _nodes.Add(report.Node, sight = new NodeSight());
+            _weightless.Remove(report.Node);
+            known = _nodes;
+        }
+
+        if (!known.TryGetValue(report.Node, out NodeSight? sight))
+        {
+            known.Add(report.Node, sight = new NodeSight());
         }
 
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
@@ -167,6 +183,7 @@ internal sealed class ClusterSight
     public void Clear()
     {
         _nodes.Clear();
+        _weightless.Clear();
         _groups.Clear();
         _ordered.Clear();
     }

@@ -161,6 +161,11 @@ public sealed class ConfigController
     private void OnReport(NodeReport report)
     {
         _desk.Sight.Learn(_desk.Now, report);
+        if (report.Weight == NodeReport.NoWeight)
+        {
+            return;
+        }
+
         _placement.Welcome(report);
         if (report.IsWhole || !report.Hosted.IsEmpty)
         {

@@ -80,6 +80,11 @@ internal sealed class ControlDesk(ConfigPolicy policy)
     /// <summary>Whether the node is registered and was not found absent: an order to it has a chance.</summary>
     public bool IsPresent(NodeId node) => State.Nodes.TryGetValue(node, out NodeRecord? record) && record.AbsentSince is null;
 
+    /// <summary>Whether the node has reported lately, is neither catching up nor stopping, and runs a release that takes part in growth.</summary>
+    public bool IsFit(NodeId node) =>
+        Sight.Of(node) is { IsWhole: true, IsDoubted: false, DeclinesLeaders: false, KnowsSetReplicas: true } sight
+        && Now - sight.LastHeard <= 2 * Policy.PlanEvery;
+
     /// <summary>Forgets outcomes that have shown, or never will.</summary>
     public void Tidy()
     {

@@ -99,29 +99,26 @@ internal sealed class Growth(ControlDesk desk, ReplicaCountGate gate)
     private NodeId[]? ChooseNewcomers(GroupConfiguration now)
     {
         NodeRecord[] fit = [.. desk.State.Nodes.Values.Where(IsFit)];
-        List<NodeRecord> chosen = [.. fit.Where(node => now.Members.Any(member => member.Node == node.Node))];
-        if (chosen.Count < now.Members.Length)
+        List<NodeId> chosen = [.. now.Members.Select(member => member.Node)];
+        if (!chosen.TrueForAll(member => desk.Sight.IsWeightless(member) ? desk.IsFit(member) : fit.Any(node => node.Node == member)))
         {
             return null;
         }
 
         while (chosen.Count < Copies)
         {
-            NodeRecord? next = fit.Where(node => chosen.TrueForAll(other => other != node && !desk.Sight.IsLinkDown(node.Node, other.Node)))
-                .MinBy(node => chosen.Count(other => FoundingSeats.DomainOf(other) == FoundingSeats.DomainOf(node)));
+            NodeRecord? next = fit.Where(node => chosen.TrueForAll(other => other != node.Node && !desk.Sight.IsLinkDown(node.Node, other)))
+                .MinBy(node => fit.Count(other => chosen.Contains(other.Node) && FoundingSeats.DomainOf(other) == FoundingSeats.DomainOf(node)));
             if (next is null)
             {
                 return null;
             }
 
-            chosen.Add(next);
+            chosen.Add(next.Node);
         }
 
-        return [.. chosen.Skip(now.Members.Length).Select(node => node.Node)];
+        return [.. chosen.Skip(now.Members.Length)];
     }
 
-    /// <summary>It has reported lately, is neither catching up nor stopping, and can apply the config group's log.</summary>
-    private bool IsFit(NodeRecord node) => node.TakesReplicas
-        && desk.Sight.Nodes.GetValueOrDefault(node.Node) is { IsWhole: true, IsDoubted: false, DeclinesLeaders: false, KnowsSetReplicas: true } sight
-        && desk.Now - sight.LastHeard <= 2 * desk.Policy.PlanEvery;
+    private bool IsFit(NodeRecord node) => node.TakesReplicas && !desk.Sight.IsWeightless(node.Node) && desk.IsFit(node.Node);
 }

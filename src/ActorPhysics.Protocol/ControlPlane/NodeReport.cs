@@ -26,6 +26,9 @@ public sealed record NodeReport(
     ImmutableArray<GroupReport> Led,
     ImmutableArray<HostedReplica> Hosted)
 {
+    /// <summary>The weight in the report of a config member that takes no replicas. No release registers a node of this weight.</summary>
+    internal const int NoWeight = 0;
+
     /// <summary>The known nodes to which it has no connection.</summary>
     internal ImmutableArray<NodeId> Unlinked { get; init; } = [];
 

@@ -32,7 +32,7 @@ internal sealed class ReplicaCountGate(ControlDesk desk)
 
     private bool IsPresent(NodeId node) => desk.IsPresent(node) && !desk.State.Nodes[node].IsRemoved;
 
-    private ConfigObjection? ObjectionOf(NodeId node) => desk.Sight.Nodes.GetValueOrDefault(node) switch
+    private ConfigObjection? ObjectionOf(NodeId node) => desk.Sight.Of(node) switch
     {
         { KnowsSetReplicas: true } => null,
         not null => new($"{node} runs a release that cannot change the number of replicas: upgrade all nodes first"),

@@ -31,6 +31,18 @@ public sealed class GrowthTests : ControllerBench
         Assert.Equal([1UL, 2, 3], change.Target.Members.Where(member => member.Votes).Select(member => member.Node.Value));
     }
 
+    [Fact]
+    public void A_founder_that_takes_no_replicas_stays_a_member_and_is_not_registered()
+    {
+        TakeOffice();
+
+        SendOrder[] joins = Tick(Voters(4), Fit(1), Fit(2), Fit(3), Fit(4) with { Weight = NodeReport.NoWeight });
+
+        Assert.Equal([1UL, 2], joins.Where(sent => sent.Order is JoinOrder).Select(sent => sent.To.Value));
+        Assert.Contains(new SetReplicas("orders", 3), Proposed());
+        Assert.Empty(Proposed().OfType<RegisterNode>());
+    }
+
     [Theory]
     [InlineData("is silent")]
     [InlineData("catches up")]
