@@ -53,7 +53,6 @@ public sealed class SecondFoundingTests
             await HostCluster.UntilAsync(async () => (await cluster.StatusAsync(node)).Groups.All(group => group.Group.Value > 2
                 || group.Replicas.All(replica => replica.Role == ReplicaRole.Retired)));
             await cluster.SucceedsAsync("members", "1", "add", $"{node}");
-            await cluster.SucceedsAsync("members", "2", "add", $"{node}");
         }
 
         await ReplacedDiskTests.UntilHealedAsync(cluster, former: [], Shards);

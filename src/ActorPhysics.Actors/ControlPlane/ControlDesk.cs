@@ -86,7 +86,10 @@ public sealed class ControlDesk(GroupId configGroup, ConfigPolicy policy, ActorS
 
     internal IEnumerable<ControlWait> Waits() => _actor?.Waits() ?? [];
 
-    internal ConfigPolicy Policy => policy;
+    /// <summary>Asked anew for each replica, because a forced recovery changes the answer.</summary>
+    internal Func<bool> GrowsConfigGroup { get; init; } = () => false;
+
+    internal ConfigPolicy Policy => policy with { GrowsConfigGroup = GrowsConfigGroup() };
 
     /// <summary>Null if this node may log the command now.</summary>
     internal ConfigObjection? ObjectionTo(SetReplicas command) =>
@@ -95,6 +98,6 @@ public sealed class ControlDesk(GroupId configGroup, ConfigPolicy policy, ActorS
     private void Begin(ReplicaActor replica)
     {
         _actor?.Stop();
-        Reports = _actor = new ConfigActor(actor, replica, policy, host);
+        Reports = _actor = new ConfigActor(actor, replica, Policy, host);
     }
 }

@@ -21,6 +21,8 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
     private const string Question = "heard?";
     private const string Answer = "heard";
 
+    private static readonly TimeSpan DetectionMargin = TimeSpan.FromSeconds(30);
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly string _self = IdOf(cluster.SelfUniqueAddress);
     private readonly DowningRules _rules = new(IdOf(cluster.SelfUniqueAddress), stableAfter);
@@ -30,6 +32,7 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
     private Dictionary<string, Member> _members = new(StringComparer.Ordinal);
     private (string Observer, string Subject, bool HasEnded)[] _suspicions = [];
     private bool _isCheckingGroups;
+    private bool _isCheckingRecovery;
     private bool _hasWarnedOfCounting;
     private bool _hasWarnedOfStaying;
     private bool _hasWarnedOfMinority;
@@ -86,6 +89,9 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
                 break;
             case GroupsChecked check:
                 OnGroupsChecked(check);
+                break;
+            case RecoveryChecked check:
+                OnRecoveryChecked(check.RecoveredAt);
                 break;
             default:
                 break;
@@ -199,6 +205,7 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
                         + "If they are gone for good, run: actorphysics recover --all --dry-run");
                 }
 
+                CheckForRecovery();
                 break;
             case Downing.Minority minority:
                 // Akka's resolver acts only on the leader, so members that run it rely on this one.
@@ -231,6 +238,37 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
         }
     }
 
+    private void CheckForRecovery()
+    {
+        if (!_isCheckingRecovery)
+        {
+            _isCheckingRecovery = true;
+            _ = Context.System.GetActorPhysics().AskCoreAsync<MonotonicTime?>((core, answer) => answer(core.ClusterRecoveredAt), stableAfter)
+                .PipeTo(Self, success: at => new RecoveryChecked(at), failure: _ => new RecoveryChecked(RecoveredAt: null));
+        }
+    }
+
+    /// <summary>A forced recovery is the operator's word that the members who were silent by then are gone for good.</summary>
+    private void OnRecoveryChecked(MonotonicTime? recoveredAt)
+    {
+        _isCheckingRecovery = false;
+        MonotonicTime now = BootClock.Read();
+        if (recoveredAt is not { } at || _rules.Decide(now) is not Downing.Minority { IsExpelled: false } minority)
+        {
+            return;
+        }
+
+        ImmutableArray<string> lost =
+            [.. _rules.Missing.Except(minority.Side, StringComparer.Ordinal).Where(id => WasSilentAt(id, at))];
+        if (!lost.IsEmpty)
+        {
+            Down(lost, "an operator has recovered the cluster without them");
+        }
+
+        // An operator can be faster than Akka's failure detector, so a silence counts from a while before it was noticed.
+        bool WasSilentAt(string member, MonotonicTime time) => _rules.SilenceOf(member, now) + DetectionMargin >= now.Since(time);
+    }
+
     private void Down(ImmutableArray<string> members, string reason)
     {
         _log.Warning("The split-brain resolver downs [{0}]: {1}", string.Join(", ", members.Select(id => _members[id].Address)), reason);
@@ -244,6 +282,8 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
     {
         public static Tick Instance { get; } = new();
     }
+
+    private sealed record RecoveryChecked(MonotonicTime? RecoveredAt) : INoSerializationVerificationNeeded;
 
     private sealed record GroupsChecked(ImmutableArray<string> Kept, bool IsSpare) : INoSerializationVerificationNeeded;
 }

@@ -40,8 +40,11 @@ internal sealed class SplitDetector(PhysicsNode node, Action<string> report) : U
 
     private bool IsUp => !_cluster.IsTerminated && _cluster.SelfMember.Status == MemberStatus.Up;
 
-    /// <summary>A member that stays in the minority keeps the unreachable ones in its cluster for good.</summary>
-    private int Holders => _cluster.State.Members.Except(_cluster.State.Unreachable).Count(member => member.HasRole(ReplicaAwareDowning.ReplicaRole));
+    private int Holders => HoldersIn(_cluster.State);
+
+    /// <summary>Unreachable members do not count, because one that stays in the minority keeps them in its cluster.</summary>
+    public static int HoldersIn(ClusterEvent.CurrentClusterState state) =>
+        state.Members.Except(state.Unreachable).Count(member => member.HasRole(ReplicaAwareDowning.ReplicaRole));
 
     protected override void PreStart() => Timers.StartPeriodicTimer(Order.Look, Order.Look, Interval);
 

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Wire.Journal;
@@ -23,6 +24,9 @@ internal sealed class ForcedRecovery(NodeCore node)
     // Retry timers for connected nodes that have not acknowledged a recovery.
     private readonly Dictionary<(NodeId Node, GroupId Group), TimerHandle> _retries = [];
     private readonly QuorumProbe _probe = new(node.Requests, node.Directory, node.Ports.Network.IsConnected);
+
+    /// <summary>When this process last recovered the config group, or any group of a cluster that has none; null if it never did.</summary>
+    public MonotonicTime? ClusterRecoveredAt { get; private set; }
 
     /// <summary>Recovers a group from its replica here. A dry run only reports what is at risk.</summary>
     /// <param name="answer">Called once, on the loop. The plan is null unless the outcome is <see cref="ResponseOutcome.Ok"/>.</param>
@@ -168,6 +172,11 @@ internal sealed class ForcedRecovery(NodeCore node)
             if (result.Successor is { } loaded)
             {
                 node.Replicas.Replace(loaded);
+                if (!node.Options.Config.IsOn || survivor.Id == node.Options.Config.Group)
+                {
+                    ClusterRecoveredAt = node.Loop.Now;
+                }
+
                 foreach (NodeId peer in node.Directory.Others)
                 {
                     Notify(peer, survivor.Id, MinBackoff);

@@ -103,17 +103,18 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
             ConfigPolicy policy = options.ConfigPolicy ?? options.Config.ToPolicy(DeclaredSpaces.ToCreate);
             Control = new ControlDesk(
                 config.Id,
-                policy with
-                {
-                    HasBackup = options.Cluster.RestoreFrom is not null,
-                    GrowsConfigGroup = options.Config.AutoGrow && ConfigFounders.Length < Growth.Copies,
-                },
+                policy with { HasBackup = options.Cluster.RestoreFrom is not null },
                 ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
                 Reporter,
                 new ConfigHost(Id, Requests, Directory, Clock)
                 {
                     MoveGivenUp = (move, reason) => NodeLog.MoveGivenUp(Logger, move.Id.ToString(), move.Move.Group.ToString(), reason),
-                });
+                })
+            {
+                // After a forced recovery the survivor is the only founder.
+                GrowsConfigGroup = () =>
+                    options.Config.AutoGrow && Origins.TryFind(config.Id, out GroupOrigin? now) && now.Founding.Members.Length < Growth.Copies,
+            };
         }
 
         Catalog.ClaimStore();
@@ -223,6 +224,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     /// <summary>Null without a config group, and on a node that neither takes replicas from it nor is one of its founders.</summary>
     public NodeReporter? Reporter { get; }
+
+    /// <inheritdoc cref="ForcedRecovery.ClusterRecoveredAt"/>
+    public MonotonicTime? ClusterRecoveredAt => _recovery.ClusterRecoveredAt;
 
     /// <summary>Null until the node begins an orderly stop.</summary>
     public LeadershipHandover? Handover { get; set; }
