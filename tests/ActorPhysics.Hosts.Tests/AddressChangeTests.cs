@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Testing;
 
@@ -41,5 +42,54 @@ public sealed class AddressChangeTests
                 (await new ControlClient(client).NodesAsync()).Select(known => known.Node.Address).SequenceEqual(ports.Select(port => $"127.0.0.1:{port}")));
             return (await new KvClient(client, new GroupId(1)).AddAsync("starts", 1)).Result.Value.GetValueOrDefault().ToArray();
         }
+    }
+
+    [Theory]
+    [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task Nodes_that_join_a_founder_at_its_new_address_never_learn_the_former_one(Host host)
+    {
+        const string OneFounder = "groups = [ { id = 2, name = config, machine = config, members = [1] } ], protocol.max-append-bytes = 1 KiB";
+        await using var cluster = new HostCluster(host, settings: OneFounder);
+        int[] free = [.. LoopbackPorts.Find(7).Except(Nodes.Select(node => cluster.AddressOf(node).Port))];
+        int[] ports = free[..3];
+        string former = $"127.0.0.1:{ports[0]}";
+        bool grows = false;
+        cluster.Overrides = node => $$"""
+            actorphysics.cluster.nodes = [ {{string.Join(", ", Nodes.Select(EntryOf))}} ]
+            actorphysics.config.auto-grow = {{(grows ? "on" : "off")}}
+            akka { remote.dot-netty.tcp.port = {{ports[node - 1]}}, cluster.seed-nodes = [] }
+            """;
+        await cluster.StartAsync();
+        await using (ActorPhysicsClient first = await ConnectAsync())
+        {
+            // A log that reaches a newcomer in several parts.
+            var control = new ControlClient(first);
+            await HostCluster.UntilAsync(async () => (await control.NodesAsync()).Length == Nodes.Length);
+            for (int round = 0; round < 100; round++)
+            {
+                await control.DrainAsync(new NodeId(3), drain: false);
+            }
+        }
+
+        await Task.WhenAll(cluster.KillAsync(1), cluster.WipeAsync(2), cluster.WipeAsync(3));
+        int earlierLines = cluster.Transcript.Count();
+        ports[0] = free[3];
+        grows = true;
+        await Task.WhenAll(Nodes.Select(cluster.StartAsync));
+
+        await using ActorPhysicsClient client = await ConnectAsync();
+        var members = new MembershipClient(client, new GroupId(2));
+        await HostCluster.UntilAsync(async () => await members.DescribeAsync() is { IsSettled: true, Configuration.Quorums.Members.Length: 3 });
+        Assert.DoesNotContain(cluster.Transcript.Skip(earlierLines), line => line.Contains(former, StringComparison.Ordinal));
+
+        string EntryOf(int node) => $"{{ id = {node}, name = node-{node}, address = \"127.0.0.1:{ports[node - 1]}\" }}";
+
+        async Task<ActorPhysicsClient> ConnectAsync() => await ActorPhysicsClient.ConnectAsync(new ClientOptions
+        {
+            Nodes = [host == Host.Akka ? cluster.AddressOf(1) : new NodeAddress("127.0.0.1", ports[0])],
+            RequestTimeout = Cli.Tests.Cli.Patience,
+            ConnectTimeout = Cli.Tests.Cli.Patience,
+        });
     }
 }

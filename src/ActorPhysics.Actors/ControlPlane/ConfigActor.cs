@@ -185,15 +185,20 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
 
     private void LearnNodes(ConfigState state)
     {
-        Nodes = [.. state.Nodes.Values.Select(node => new ClusterNodeStatus(node.Node, node.Name, node.Address))];
+        Nodes = [.. state.Nodes.Values.Select(node => new ClusterNodeStatus(node.Node, node.Name, AddressOf(node)))];
         foreach (NodeRecord node in state.Nodes.Values)
         {
-            if (node.Node != _host.Self)
+            // A replica that catches up passes through former addresses. The answers to its node's reports tell the present ones.
+            if (node.Node != _host.Self && (_replica.HasCaughtUp || _host.Directory.TextOf(node.Node).Length == 0))
             {
                 _host.Directory.Learn(node.Node, node.Name, node.Address);
             }
         }
     }
+
+    /// <summary>A leader that has moved answers other nodes before its new address is on record.</summary>
+    private string AddressOf(NodeRecord node) =>
+        node.Node == _host.Self && !node.IsRemoved && _host.Directory.TextOf(node.Node) is { Length: > 0 } own ? own : node.Address;
 
     private void Interpret(ConfigEffect effect)
     {
