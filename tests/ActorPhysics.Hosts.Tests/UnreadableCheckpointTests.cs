@@ -68,6 +68,15 @@ public sealed class UnreadableCheckpointTests
             });
         }
 
+        // No checkpoint may be under way while the others are hidden.
+        await Task.WhenAll(Nodes.Select(cluster.KillAsync));
+        cluster.Overrides = _ => "actorphysics.snapshots.every-log-bytes = 64 MiB";
+        await Task.WhenAll(Nodes.Select(cluster.StartAsync));
+        foreach (int node in Nodes)
+        {
+            await UntilAsync(() => OnReplicaAsync(cluster, node, group => group.Actor is { HasCaughtUp: true }));
+        }
+
         return kv;
     }
 
