@@ -11,43 +11,48 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Founding;
 
 /// <summary>
-/// Lets one or two empty founders begin a group only when every other known node has answered that it holds nothing of it. Such a group may have
-/// grown onto those nodes, so its founders alone cannot tell a first start from a lost disk. Used on the loop.
+/// Asks the other known nodes before one or two empty founders begin a group. It may have grown onto those nodes, so its founders alone cannot
+/// tell a first start from a lost disk. See docs/design/identity.md. Used on the loop.
 /// </summary>
 internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
+    // Unless all founders are needed, a node that has been silent for this long is taken to be down.
+    private static readonly TimeSpan AnswerWait = TimeSpan.FromSeconds(3);
+
     // Discovery cannot say that its list is complete, so the running nodes get this long to make themselves known.
     private static readonly TimeSpan DiscoveryWait = TimeSpan.FromSeconds(15);
 
-    private MonotonicTime _knowsNodesAt;
+    private MonotonicTime _startedAt;
 
     private IEnumerable<HostedGroup> Unfounded => node.Replicas.All.Where(group =>
         group is { Settings.Options.NeedsFoundingConsent: true, RetiredBecause: null, Actor: null or { Boundaries.Appended.Value: 0 } });
 
-    /// <summary>Whether the rule is for this group, given that it needs all its founders.</summary>
-    public static bool AppliesTo(GroupOrigin group, ClusterSettings cluster) =>
-        group is { Recovery: null, Founding.Members.Length: < Growth.Copies }
-        && (cluster.Discovery is not null || cluster.Nodes.Any(listed => group.FounderOn(listed.Id).IsNone));
+    /// <summary>The config group grows by itself, so its founders always ask.</summary>
+    public static bool AppliesTo(GroupOrigin group, NodeOptions options, bool needsAllFounders) =>
+        (needsAllFounders || group.Id == options.Config.Group)
+        && group is { Recovery: null, Founding.Members.Length: < Growth.Copies }
+        && (options.Cluster.Discovery is not null || options.Cluster.Nodes.Any(listed => group.FounderOn(listed.Id).IsNone));
 
     public void Start()
     {
-        _knowsNodesAt = node.Loop.Now + (node.Options.Cluster.Discovery is null ? TimeSpan.Zero : DiscoveryWait);
+        _startedAt = node.Loop.Now;
         AskLater();
     }
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
-        if (node.Loop.Now < _knowsNodesAt || !Unfounded.Any(Stands))
+        if (!Unfounded.Any(Stands))
         {
             AskLater();
             return;
         }
 
+        TimeSpan askedAfter = node.Loop.Now.Since(_startedAt);
         PeerSurvey.Ask(node, [.. node.Directory.Others], group: default, answers =>
         {
-            foreach (HostedGroup group in Unfounded.Where(group => Stands(group) && IsNew(group.Origin, answers)))
+            foreach (HostedGroup group in Unfounded.Where(group => Stands(group) && MayFound(group, answers, askedAfter)))
             {
                 group.Actor!.Signal(new FoundingAllowedMail());
             }
@@ -59,13 +64,21 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
     private static bool Stands(HostedGroup group) => group.Actor is { IsStopped: false, Role: LineRole.PreCandidate };
 
     /// <summary>A node that has only shards names the founding of the config group that placed them.</summary>
-    private static bool HoldsNothingOf(GroupId group, NodeStatus status) =>
-        status.Foundings.All(founding => founding.Group != group) && status.Groups.All(hosted => hosted.Group != group);
+    private static IEnumerable<GroupIncarnation> IncarnationsOf(GroupId group, NodeStatus status) =>
+        status.Foundings.Where(founding => founding.Group == group).Select(founding => founding.Incarnation)
+            .Concat(status.Groups.Where(hosted => hosted.Group == group).Select(hosted => hosted.Incarnation));
 
-    /// <summary>The other founder is left out, because it answers with its pre-vote.</summary>
-    private bool IsNew(GroupOrigin group, IReadOnlyList<NodeStatus> answers) => node.Directory.Others
-        .Where(peer => group.FounderOn(peer).IsNone)
-        .All(peer => answers.Any(status => status.Node == peer && HoldsNothingOf(group.Id, status)));
+    private bool MayFound(HostedGroup group, IReadOnlyList<NodeStatus> answers, TimeSpan askedAfter)
+    {
+        // The other founder is left out, because it answers with its pre-vote.
+        NodeId[] peers = [.. node.Directory.Others.Where(peer => group.Origin.FounderOn(peer).IsNone)];
+        NodeStatus[] heard = [.. answers.Where(status => peers.Contains(status.Node))];
+        IEnumerable<GroupIncarnation> held = heard.SelectMany(status => IncarnationsOf(group.Id, status));
+        bool hasHeardAll = heard.Length == peers.Length && (node.Options.Cluster.Discovery is null || askedAfter >= DiscoveryWait);
+        return group.Settings.Options.NeedsAllFounders
+            ? hasHeardAll && !held.Any()
+            : (hasHeardAll || askedAfter >= AnswerWait) && !held.Contains(group.Origin.Founding.Incarnation);
+    }
 
     private void AskLater()
     {

@@ -46,6 +46,13 @@ internal sealed partial class FoundingWatch(NodeCore node) : ITimerTarget
                     + "(cluster.needs-all-founders). If one of them has data, start it and run 'actorphysics diagnose'",
                     BlocksReadiness: false);
             }
+            else if (_incomplete.Select(node.Replicas.Find).FirstOrDefault(WaitsForConsent) is { } asking)
+            {
+                yield return new NodeProblem(
+                    $"{node.Id} has no data of group '{asking.Name}', and founds it only if no other node has. "
+                    + "If its only copy is lost, restore a backup",
+                    BlocksReadiness: false);
+            }
         }
     }
 
@@ -108,6 +115,9 @@ internal sealed partial class FoundingWatch(NodeCore node) : ITimerTarget
 
     private static bool WaitsForAllFounders(HostedGroup? group) =>
         group is { Settings.Options.NeedsAllFounders: true, Actor: { Role: LineRole.PreCandidate, Boundaries.Appended.Value: 0 } };
+
+    private static bool WaitsForConsent(HostedGroup? group) =>
+        group is { Settings.Options.NeedsFoundingConsent: true, Actor: { Role: LineRole.PreCandidate, Boundaries.Appended.Value: 0 } };
 
     /// <summary>Followers need not hear each other, so they leave the question to their leader.</summary>
     private bool MissesFounder()

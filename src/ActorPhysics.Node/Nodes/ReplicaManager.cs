@@ -69,7 +69,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
             Options = settings.Options with
             {
                 NeedsAllFounders = NeedsAllFounders(group),
-                NeedsFoundingConsent = NeedsAllFounders(group) && FoundingConsent.AppliesTo(group, node.Options.Cluster),
+                NeedsFoundingConsent = FoundingConsent.AppliesTo(group, node.Options, NeedsAllFounders(group)),
             },
             Capacity = node.Capacity,
             LogCache = node.LogCache,
