@@ -60,6 +60,9 @@ public sealed class ActorPhysicsOptions
     /// </summary>
     public bool? AutoGrow { get; set; }
 
+    /// <summary>Whether the entities' shards split by themselves as their data and the cluster grow. On by default.</summary>
+    public bool? AutoSplit { get; set; }
+
     /// <summary>This node's failure domain, such as a rack or an availability zone. The replicas of each shard are spread over zones.</summary>
     public string? Zone { get; set; }
 

@@ -94,6 +94,7 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
         || before.IsCommitted != now.IsCommitted
         || before.Keys != now.Keys
         || HasMoved(before.Size.Bytes, now.Size.Bytes)
+        || HasMoved(before.StateSize.Bytes, now.StateSize.Bytes)
         || HasMoved(before.Load, now.Load);
 
     // By a quarter, and by something that is worth a word.
@@ -114,6 +115,9 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
             actor.Engine.Stepper.IsConfigurationFinal,
             KeysOf(actor),
             new ByteSize(actor.Status.SizeBytes),
-            (int)Math.Clamp(_rates[actor.Group].PerSecond, 1, int.MaxValue));
+            (int)Math.Clamp(_rates[actor.Group].PerSecond, 1, int.MaxValue))
+        {
+            StateSize = new ByteSize(actor.IsStopped ? 0 : Math.Max(0, actor.Engine.StateBytes)),
+        };
     }
 }

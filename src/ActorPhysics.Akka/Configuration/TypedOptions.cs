@@ -64,6 +64,7 @@ internal static class TypedOptions
             ("wal.dir", Text(options.WalDirectory)),
             ("config.group", hasGroups ? $"{ConfigGroup}" : null),
             ("config.auto-grow", Switch(options.AutoGrow)),
+            ("config.auto-split", Switch(options.AutoSplit)),
             ("groups", List(groups, group => $"id = {group.Id}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)}, members = [{members}]")),
             ("spaces", List(options.Spaces, space =>
                 (options.CausalSpaces.Contains(space.Name) ? "mode = causal, " : "")

@@ -60,6 +60,7 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
                 SplitKeys = [],
                 Replicas = Math.Min(options.MembersOf(config).Length, MaxReplicas),
                 Grows = options.MembersOf(config).Length < MaxReplicas,
+                Splits = true,
                 Witnesses = 0,
                 FailureModel = GroupFailureModel.CrashRecovery,
                 Quorum = new SpaceQuorumSettings { Kind = SpaceQuorumKind.Majority, Election = null, Commit = null },

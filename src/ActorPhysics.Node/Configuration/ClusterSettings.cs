@@ -141,6 +141,17 @@ public sealed record ConfigSettings
     /// </summary>
     public bool AutoGrow { get; init; } = true;
 
+    /// <summary>Whether each space with <see cref="SpaceSetting.Splits"/> gets more shards as its data and the cluster grow.</summary>
+    public bool AutoSplit { get; init; } = true;
+
+    /// <summary>A shard with more state than this splits by itself. One with more than twice as much is left to an operator.</summary>
+    [Within("1 KiB", "1 TiB")]
+    public long SplitAboveBytes { get; init; } = 32 * 1024 * 1024;
+
+    /// <summary>A space splits by itself into no more shards than this.</summary>
+    [Within("1", "65536")]
+    public int SplitUpToShards { get; init; } = 256;
+
     /// <summary>The state machine of the config group.</summary>
     public const string MachineName = "config";
 
@@ -154,6 +165,12 @@ public sealed record ConfigSettings
         PlanEvery = ReportInterval,
         Spaces = [.. spaces.Select(space => space.ToSpaceSettings())],
         GrowingSpaces = [.. spaces.Where(space => AutoGrow && space is { Grows: true, Mode: SpaceMode.Line }).Select(space => space.Name)],
+        Splits = new SplitPolicy
+        {
+            Spaces = [.. spaces.Where(space => AutoSplit && space.Splits).Select(space => space.Name)],
+            SplitAbove = new ByteSize(SplitAboveBytes),
+            MostShards = SplitUpToShards,
+        },
         Placement = new PlacementPolicy { RepairAfter = RepairAfter, MostMoves = MaxMoves, MostBytesUnderWay = new ByteSize(MaxMovingBytes), Leaders = Leaders },
     };
 }

@@ -79,6 +79,9 @@ public sealed record SpaceSetting
     /// <summary>Whether a space with fewer replicas grows to three once three nodes take replicas. A causal space does not.</summary>
     public bool Grows { get; init; }
 
+    /// <summary>Whether the space gets more shards as its data and the cluster grow. An ordered or a causal space does not.</summary>
+    public bool Splits { get; init; }
+
     [Within("0", "63")]
     public required int Witnesses { get; init; }
 

@@ -21,6 +21,7 @@ public sealed class ConfigController
     private readonly PlacementPursuit _placement;
     private readonly ReplicaCountGate _gate;
     private readonly Growth _growth;
+    private readonly ShardSplitter _splitter;
     private MonotonicTime _nextPlan;
     private bool _inOffice;
 
@@ -35,6 +36,7 @@ public sealed class ConfigController
         _placement = new PlacementPursuit(_desk);
         _gate = new ReplicaCountGate(_desk);
         _growth = new Growth(_desk, _gate);
+        _splitter = new ShardSplitter(_desk);
     }
 
     public bool IsInOffice => _inOffice;
@@ -77,7 +79,8 @@ public sealed class ConfigController
     }
 
     /// <summary>What each unfinished change waits for; empty out of office.</summary>
-    internal IEnumerable<ControlWait> Waits() => _inOffice ? new WaitExplainer(_desk, _placement, _moves, _handoffs).All() : [];
+    internal IEnumerable<ControlWait> Waits() =>
+        _inOffice ? new WaitExplainer(_desk, _placement, _moves, _handoffs).All().Concat(_splitter.Waits()) : [];
 
     /// <summary>Null if the command may be logged now.</summary>
     /// <param name="own">The config group's newest configuration.</param>
@@ -91,6 +94,7 @@ public sealed class ConfigController
         _groups.Clear();
         _moves.Clear();
         _handoffs.Clear();
+        _splitter.Clear();
         _placement.TakeOffice();
         _desk.State = state;
         _nextPlan = _desk.Now + _desk.Policy.PlanEvery;
@@ -227,6 +231,7 @@ public sealed class ConfigController
                 _growth.Pursue(own);
             }
 
+            _splitter.Pursue();
             _placement.Plan();
         }
 

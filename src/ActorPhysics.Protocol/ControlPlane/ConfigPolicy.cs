@@ -42,6 +42,8 @@ public sealed record ConfigPolicy
     /// <summary>Whether the config group grows to <see cref="Growth.Copies"/> voters as nodes join.</summary>
     internal bool GrowsConfigGroup { get; init; }
 
+    internal SplitPolicy Splits { get; init; } = new();
+
     /// <summary>Whether the founders of a restored cluster still have the backup to start from.</summary>
     internal bool HasBackup { get; init; }
 }

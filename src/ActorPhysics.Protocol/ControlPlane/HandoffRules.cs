@@ -177,7 +177,8 @@ internal static class HandoffRules
         : group.Move is { } move ? ConfigResult.Busy($"{move.Id} changes the members of {group.Charter.Name} ({group.Group})")
         : null;
 
-    private static KeyPoint? MiddleOf(KeyRange range, ShardingKind kind)
+    /// <summary>Null in an ordered space.</summary>
+    public static KeyPoint? MiddleOf(KeyRange range, ShardingKind kind)
     {
         if (kind != ShardingKind.Hash)
         {

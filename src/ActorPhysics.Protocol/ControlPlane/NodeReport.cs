@@ -62,6 +62,9 @@ public sealed record GroupReport(
     LeaderEpoch Epoch, GroupConfiguration Configuration, bool IsCommitted, KeysReport? Keys, ByteSize Size, int Load)
 {
     public GroupId Group => Configuration.Group;
+
+    /// <summary>The size of the state alone, without the log. Release 0.3.0 and earlier report none.</summary>
+    internal ByteSize StateSize { get; init; }
 }
 
 /// <summary>What a group owns by its applied state.</summary>

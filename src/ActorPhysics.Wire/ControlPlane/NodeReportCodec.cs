@@ -99,12 +99,13 @@ public static class NodeReportCodec
         Keys = group.Keys is { } keys ? ToMessage(keys) : null,
         SizeBytes = (ulong)group.Size.Bytes,
         Load = (uint)group.Load,
+        StateBytes = (ulong)group.StateSize.Bytes,
     };
 
     private static GroupReport? FromMessage(Protos.GroupReport message)
     {
         if (!ConfigurationMapping.TryFromMessage(message.Configuration, out GroupConfiguration? configuration, out _)
-            || message.SizeBytes > long.MaxValue || message.Load > int.MaxValue)
+            || message.SizeBytes > long.MaxValue || message.StateBytes > long.MaxValue || message.Load > int.MaxValue)
         {
             return null;
         }
@@ -127,7 +128,10 @@ public static class NodeReportCodec
         }
 
         return new GroupReport(
-            new LeaderEpoch(message.Epoch), configuration, message.Committed, keys, new ByteSize((long)message.SizeBytes), Math.Max(1, (int)message.Load));
+            new LeaderEpoch(message.Epoch), configuration, message.Committed, keys, new ByteSize((long)message.SizeBytes), Math.Max(1, (int)message.Load))
+        {
+            StateSize = new ByteSize((long)message.StateBytes),
+        };
     }
 
     private static Protos.KeysReport ToMessage(KeysReport keys) => new()

@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Space;
 
-namespace ActorPhysics.Client.Control;
+namespace ActorPhysics.Protocol.ControlPlane;
 
 /// <summary>Which shards are split or merged next when only their number is asked for.</summary>
 internal static class ShardChoice
@@ -12,7 +12,8 @@ internal static class ShardChoice
     public static ShardId Narrowest(ShardMap map) =>
         map.Shards[Enumerable.Range(0, map.Shards.Length - 1).MinBy(index => WidthOf(map.Shards[index].Range) + WidthOf(map.Shards[index + 1].Range))].Id;
 
-    private static UInt128 WidthOf(KeyRange range)
+    /// <summary>How many hash points the range has.</summary>
+    public static UInt128 WidthOf(KeyRange range)
     {
         UInt128 from = range.From is { } begin ? begin.Hash.Value : 0;
         UInt128 to = range.To is { } end ? end.Hash.Value : UInt128.One << 64;

@@ -1,0 +1,223 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Placement;
+
+namespace ActorPhysics.Protocol.Tests.ControlPlane;
+
+public sealed class ShardSplitterTests : ControllerBench
+{
+    private const long Limit = 1_000;
+    private const int CalmPeriods = 3;
+
+    private readonly Dictionary<ulong, long> _bytesByShard = [];
+    private ConfigController _controller = null!;
+    private ConfigState _state = ConfigState.Empty;
+    private MonotonicTime _now = MonotonicTime.FromMilliseconds(1_000);
+    private Func<NodeReport, NodeReport?> _edit = report => report;
+
+    private ShardMap Map => _state.Spaces["orders"].Map;
+
+    [Theory]
+    [InlineData(3, 4)]
+    [InlineData(4, 4)]
+    [InlineData(5, 8)]
+    [InlineData(10, 16)]
+    [InlineData(40, 32)]
+    public void Shards_of_equal_width_become_as_many_as_the_nodes_within_the_bound(int nodes, int shards)
+    {
+        Begin(nodes);
+
+        SplitWhileProposed();
+
+        Assert.Equal(shards, Map.Shards.Length);
+        Assert.Single(Map.Shards.Select(shard => ShardChoice.WidthOf(shard.Range)).Distinct());
+    }
+
+    [Theory]
+    [InlineData(Limit, Limit, null)]
+    [InlineData(Limit + 1, Limit + 2, 3UL)]
+    [InlineData(2 * Limit, (2 * Limit) + 1, 2UL)]
+    public void The_largest_shard_above_the_limit_splits_unless_it_would_pause_its_nodes_for_too_long(long second, long third, ulong? chosen)
+    {
+        Begin();
+        _bytesByShard[2] = second;
+        _bytesByShard[3] = third;
+
+        Assert.Equal(chosen, Pass(CalmPeriods)?.Shard.Value);
+    }
+
+    [Fact]
+    public void More_nodes_do_not_split_a_shard_that_is_too_large()
+    {
+        Begin(nodes: 5);
+        _bytesByShard[1] = 10 * Limit;
+
+        Assert.Null(Pass(2 * CalmPeriods));
+        Assert.Equal("the automatic split of orders/sh1", Assert.Single(_controller.Waits()).Change);
+    }
+
+    [Fact]
+    public void A_shard_that_stays_large_is_halved_only_down_to_its_share_of_the_bound()
+    {
+        Begin();
+        _bytesByShard[1] = Limit + 1;
+
+        SplitWhileProposed();
+
+        Assert.Equal(4 + 3, Map.Shards.Length);
+    }
+
+    [Theory]
+    [InlineData("is silent")]
+    [InlineData("catches up")]
+    [InlineData("has an unfit replica")]
+    [InlineData("runs an older release")]
+    public void Nothing_splits_while_a_node(string plight)
+    {
+        Begin(nodes: 5);
+        _edit = report => report.Node.Value != 5 ? report : plight switch
+        {
+            "catches up" => report with { DeclinesLeaders = true },
+            "has an unfit replica" => report with { DeclinedGroups = [Map.Shards[0].Group] },
+            "runs an older release" => report with { KnowsSetReplicas = false },
+            _ => null,
+        };
+
+        Assert.Null(Pass(2 * CalmPeriods));
+    }
+
+    [Fact]
+    public void Nothing_splits_while_an_absent_node_is_a_member_or_copies_are_missing()
+    {
+        Begin(nodes: 6);
+        NodeId member = _state.Groups.Values.First().Configuration.Members[0].Node;
+        Decide(new NoteNode(member, new LogTime(1)));
+        Assert.Null(Pass(2 * CalmPeriods));
+
+        Decide(new NoteNode(member, AbsentSince: null));
+        Decide(new SetReplicas("orders", 4));
+        Assert.Null(Pass(2 * CalmPeriods));
+    }
+
+    [Fact]
+    public void A_restart_of_a_node_and_a_split_that_was_given_up_each_begin_the_wait_again()
+    {
+        Begin(nodes: 5);
+        Assert.Null(Pass(CalmPeriods - 1));
+        _edit = report => report with { DeclinesLeaders = true };
+        Assert.Null(Pass(1));
+        _edit = report => report;
+        Assert.Null(Pass(CalmPeriods - 1));
+
+        Decide(Pass(1)!);
+        Handoff handoff = _state.Handoffs.Values.Single();
+        Decide(new CancelHandoff(handoff.Id));
+        Decide(new ForgetGroup(handoff.Taker));
+
+        Assert.Null(Pass(CalmPeriods));
+        Assert.NotNull(Pass(1));
+    }
+
+    [Fact]
+    public void One_split_is_under_way_at_a_time_and_a_late_copy_of_its_proposal_is_refused()
+    {
+        Begin(nodes: 5);
+        SplitShard split = Pass(CalmPeriods)!;
+        Decide(split);
+        Assert.Null(Pass(2 * CalmPeriods));
+
+        FinishHandoff();
+
+        Assert.Equal(ConfigOutcome.Refused, _state.Apply(split, default).Item2.Outcome);
+    }
+
+    [Fact]
+    public void A_space_that_an_operator_has_merged_keeps_its_shards()
+    {
+        Begin(nodes: 5);
+        Decide(new MergeShards("orders", Map.Shards[0].Id));
+        FinishHandoff();
+        _bytesByShard[1] = Limit + 1;
+
+        Assert.Null(Pass(2 * CalmPeriods));
+    }
+
+    private void Begin(int nodes = 3)
+    {
+        var splits = new SplitPolicy { Spaces = ["orders"], SplitAbove = new ByteSize(Limit), MostShards = 32, CalmPeriods = CalmPeriods };
+        _controller = new ConfigController(new ConfigPolicy { Plans = false, Splits = splits });
+        _state = Founding(new SpaceSettings { Name = "orders", Specification = "kv", InitialShards = 4 });
+        _controller.Step(new OfficeTaken(_now, _state), Effects);
+        for (ulong node = 4; node <= (ulong)nodes; node++)
+        {
+            Decide(new RegisterNode(new NodeId(node), $"n{node}", $"n{node}:1", default, 1));
+        }
+
+        foreach (Shard shard in Map.Shards)
+        {
+            Decide(new NoteServing(shard.Group));
+        }
+    }
+
+    private void Decide(ConfigCommand command)
+    {
+        _state = After(_state, command);
+        _controller.Step(new StateDecided(_now, _state), Effects);
+    }
+
+    private void SplitWhileProposed()
+    {
+        while (Pass(CalmPeriods) is { } split)
+        {
+            Decide(split);
+            FinishHandoff();
+        }
+    }
+
+    private void FinishHandoff()
+    {
+        Handoff handoff = _state.Handoffs.Values.Single();
+        var frozenAt = new Coordinate(handoff.Giver, ConfigEpoch.Founding, new LeaderEpoch(1), new LogIndex(1));
+        Decide(new NoteServing(handoff.Taker));
+        Decide(new NoteFrozen(handoff.Id, new HandoffFreeze(frozenAt, default, 0, 0)));
+        Decide(new PublishHandoff(handoff.Id));
+        Decide(new FinishHandoff(handoff.Id));
+        if (handoff.IsMerge)
+        {
+            Decide(new ForgetGroup(handoff.Giver));
+        }
+    }
+
+    /// <summary>Lets planning periods pass, in each of which every node reports. Returns the first split that is proposed.</summary>
+    private SplitShard? Pass(int periods)
+    {
+        Effects.Clear();
+        for (int period = 0; period < periods; period++)
+        {
+            _now += TimeSpan.FromSeconds(1);
+            foreach (NodeReport report in _state.Nodes.Values.Select(ReportOf).Select(_edit).OfType<NodeReport>())
+            {
+                _controller.Step(new ReportArrived(_now, report), Effects);
+            }
+
+            _controller.Step(new TimeCame(_now, default), Effects);
+        }
+
+        return Effects.OfType<ProposeCommand>().Select(effect => effect.Command).OfType<SplitShard>().FirstOrDefault();
+    }
+
+    /// <summary>Node 1 leads every shard.</summary>
+    private NodeReport ReportOf(NodeRecord node) =>
+        new(node.Node, node.Name, node.Address, default, 1, IsWhole: true, node.Node.Value == 1 ? [.. Map.Shards.Select(ReportOf)] : [], [])
+        {
+            KnowsSetReplicas = true,
+        };
+
+    private GroupReport ReportOf(Shard shard) => Led(_state.Groups[shard.Group], epoch: 1) with
+    {
+        Keys = new KeysReport(Map.Version, shard.Range, Outgoing: default, Incoming: default, Divides: true),
+        StateSize = new ByteSize(_bytesByShard.GetValueOrDefault(shard.Id.Value)),
+    };
+}
