@@ -74,6 +74,9 @@ public sealed record SpacePlan(
     /// <summary>Whether a config group of fewer than three founders takes further voters by itself.</summary>
     internal bool AutoGrow { get; init; } = true;
 
+    /// <summary>Whether the space is created with one replica, and must grow to <see cref="Replicas"/> by itself.</summary>
+    internal bool BeginsWithOneCopy { get; init; }
+
     /// <summary>The fault that follows the healing; null for none.</summary>
     internal Outage? Outage { get; init; }
 

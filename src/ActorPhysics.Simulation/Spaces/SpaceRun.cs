@@ -56,6 +56,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     private readonly LevelWorld? _levels;
     private readonly RollingDeployment? _deployment;
     private readonly ReplicaCounts? _counts;
+    private readonly AutomaticGrowth? _growth;
     private ulong _operations;
     private bool _draining;
 
@@ -105,6 +106,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         Replacements = plan.Replacements.IsEmpty ? null : new Replacements(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 71));
         _deployment = plan.DeploymentAt is { } at ? new RollingDeployment(this, at, SeededRandom.For(world.Seed, 72)) : null;
         _counts = plan.ChangesReplicaCounts ? new ReplicaCounts(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 154)) : null;
+        _growth = plan.BeginsWithOneCopy ? new AutomaticGrowth(this, (ConfigDriver)Driver) : null;
         IWorldPart?[] parts =
         [
             Entities,
@@ -115,6 +117,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             Replacements,
             _deployment,
             _counts,
+            _growth,
             plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
             plan.HasArchive ? new ArchiveOperator(this, SeededRandom.For(world.Seed, 170)) : null,
             new MistakenOrders(this, SeededRandom.For(world.Seed, 90)),
@@ -358,7 +361,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         Replacements?.IsHeld = true;
         var life = new SpaceLife(this, _clients, driver, Events.Now);
         bool IsCalm() =>
-            life.IsServed && driver.IsSound && Replacements?.UnderWay is null && _deployment?.Unfinished is null && _counts?.Unfinished is null;
+            life.IsServed && driver.IsSound && Replacements?.UnderWay is null && _deployment?.Unfinished is null
+            && _counts?.Unfinished is null && _growth?.Unfinished is null;
         if (Await(IsCalm, life, Events.Now + Plan.World.LivenessLimit))
         {
             outage.Endure(this, driver, _clients, span =>

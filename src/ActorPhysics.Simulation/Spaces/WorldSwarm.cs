@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Placement;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Spaces.Transactions;
+using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Simulation.Spaces;
 
@@ -23,8 +26,11 @@ internal static class WorldSwarm
     private const ulong EntitiesPurpose = 84;
     private const ulong CountsPurpose = 153;
     private const ulong ArchivePurpose = 171;
+    private const ulong GrowthPurpose = 155;
+    private const ulong SplitsPurpose = 156;
 
-    public static SpacePlan Draw(ulong seed) => WrongClocks.MayAdd(DrawWithRightClocks(seed));
+    public static SpacePlan Draw(ulong seed) => WrongClocks.MayAdd(
+        WithSplits(WithGrowth(DrawWithRightClocks(seed), SeededRandom.For(seed, GrowthPurpose)), SeededRandom.For(seed, SplitsPurpose)));
 
     private static SpacePlan DrawWithRightClocks(ulong seed)
     {
@@ -114,6 +120,30 @@ internal static class WorldSwarm
     /// <summary>No peer may restart while a disk is being replaced.</summary>
     private static SpacePlan WithDeployment(SpacePlan plan, SeededRandom random) =>
         plan.Replacements.IsEmpty && random.OneIn(2) ? plan with { DeploymentAt = random.Between(TimeSpan.Zero, plan.World.FaultPhase) } : plan;
+
+    /// <summary>A single copy does not outlive a lost disk, and a space that grows by itself refuses a lower number.</summary>
+    private static SpacePlan WithGrowth(SpacePlan plan, SeededRandom random) =>
+        plan is { Replacements.IsEmpty: true, ChangesReplicaCounts: false, MinInSync: <= 1, Backups: 0 } && random.OneIn(2)
+            ? plan with { BeginsWithOneCopy = true, Control = plan.Control! with { Voters = 1 } }
+            : plan;
+
+    /// <summary>The sizes are those that the small states of a run pass through.</summary>
+    private static SpacePlan WithSplits(SpacePlan plan, SeededRandom random)
+    {
+        if (plan.Kind != ShardingKind.Hash || !random.OneIn(3))
+        {
+            return plan;
+        }
+
+        var splits = new SplitPolicy
+        {
+            Spaces = [plan.Entities is null ? SpaceRun.SpaceName : EntityRequests.Name],
+            SplitAbove = new ByteSize(random.Pick([100, 2_000, 1 << 20])),
+            MostShards = 4,
+            CalmPeriods = 1 + random.Below(3),
+        };
+        return plan with { Control = plan.Control! with { Policy = plan.Control.Policy with { Splits = splits } } };
+    }
 
     private static int DrawBackups(SeededRandom random) => random.OneIn(3) ? 1 + random.Below(2) : 0;
 

@@ -58,6 +58,24 @@ public sealed class WorldKindsTests
         Assert.True(result.Counts.FaultKinds["AddReplica"] > 0);
     }
 
+    [Fact]
+    public void A_cluster_that_begins_with_single_copies_grows_by_itself()
+    {
+        SimulationResult result = Run(plan => plan is { BeginsWithOneCopy: true, Nodes: 3 });
+
+        Assert.Equal(1, result.Counts.FaultKinds["SetReplicas"]);
+    }
+
+    [Fact]
+    public void Shards_split_without_an_operator()
+    {
+        SimulationResult result = Run(plan => plan is { Shards: 1, Nodes: 3, Replacements.IsEmpty: true, Outage.Changes.IsEmpty: true }
+            && plan.Control is { Policy.Splits: { Spaces.IsEmpty: false, SplitAbove.Bytes: > 2_000 } } control
+            && !control.Changes.Any(change => change.Wish is ControlWish.Split or ControlWish.Merge));
+
+        Assert.True(result.Counts.FaultKinds["Split"] > 0);
+    }
+
     /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
     private static SimulationResult Run(Func<SpacePlan, bool> fits, bool withoutFaults = false)
     {
