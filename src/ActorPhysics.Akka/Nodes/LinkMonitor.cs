@@ -67,6 +67,27 @@ internal sealed class LinkMonitor(NodeRoster roster, PeerOutbox outbox, Func<Nod
         TellListeners(node, isUp);
     }
 
+    /// <summary>
+    /// Akka's events name only an address, so the end of a node's former system can be reported after its successor has connected. A successor
+    /// without replicas sends nothing but requests. It is probed, because a request shows only one direction of the link.
+    /// </summary>
+    public void OnRequest(NodeId node)
+    {
+        if (IsDownForAWhile(node) && core() is { } own)
+        {
+            own.Loops?.Pause();
+            own.Requests.Detours.Suspect(node);
+        }
+    }
+
+    public void OnResponse(NodeId node)
+    {
+        if (IsDownForAWhile(node))
+        {
+            Note(node, isUp: true);
+        }
+    }
+
     /// <summary>The direct link broke. Replicas and clients retry as after a reconnect, and nobody takes the node for dead.</summary>
     public void OnMessagesLost(NodeId node)
     {
@@ -77,6 +98,9 @@ internal sealed class LinkMonitor(NodeRoster roster, PeerOutbox outbox, Func<Nod
             TellListeners(node, isUp: false);
         }
     }
+
+    /// <summary>Just after a loss, a message may be the last of a system that has ended.</summary>
+    private bool IsDownForAWhile(NodeId node) => !roster.IsUp(node) && roster.IsWorthAsking(node);
 
     private void TellListeners(NodeId node, bool isUp)
     {

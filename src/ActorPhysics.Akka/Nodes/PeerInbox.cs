@@ -53,6 +53,7 @@ internal sealed class PeerInbox(
                 Ignore(request.From, "it belongs to another cluster");
                 break;
             case NodeRequest request when request.From == default || IsFrom(request.From) || Meet(request):
+                links.OnRequest(request.From);
                 Accept(request, Sender);
                 break;
             case NodeRequest request:
@@ -195,6 +196,7 @@ internal sealed class PeerInbox(
         if (ClientResponse.TryRead(message.Response.Span, out ClientResponse response))
         {
             NodeId from = roster.Find(Sender.Path.Address);
+            links.OnResponse(from);
             outbox.NotePeer(from, message.TakesBatches);
             Paused()?.Requests.OnResponse(from, response, message.Proof);
         }
