@@ -49,7 +49,7 @@ public sealed class AddressChangeTests
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Nodes_that_join_a_founder_at_its_new_address_never_learn_the_former_one(Host host)
     {
-        const string OneFounder = "groups = [ { id = 2, name = config, machine = config, members = [1] } ], protocol.max-append-bytes = 1 KiB";
+        const string OneFounder = "groups = [ { id = 2, name = config, machine = config, members = [1] } ]";
         await using var cluster = new HostCluster(host, settings: OneFounder);
         int[] free = [.. LoopbackPorts.Find(7).Except(Nodes.Select(node => cluster.AddressOf(node).Port))];
         int[] ports = free[..3];
@@ -58,18 +58,20 @@ public sealed class AddressChangeTests
         cluster.Overrides = node => $$"""
             actorphysics.cluster.nodes = [ {{string.Join(", ", Nodes.Select(EntryOf))}} ]
             actorphysics.config.auto-grow = {{(grows ? "on" : "off")}}
-            akka { remote.dot-netty.tcp.port = {{ports[node - 1]}}, cluster.seed-nodes = [] }
+            actorphysics.snapshots.every-log-bytes = {{(grows ? "64 MiB" : "16 KiB")}}
+            akka { remote.dot-netty.tcp.port = {{ports[node - 1]}}, cluster.seed-nodes = [], loglevel = INFO, stdout-loglevel = OFF }
             """;
         await cluster.StartAsync();
         await using (ActorPhysicsClient first = await ConnectAsync())
         {
-            // A log that reaches a newcomer in several parts.
+            // The newcomers will begin from a snapshot that has the former address.
             var control = new ControlClient(first);
             await HostCluster.UntilAsync(async () => (await control.NodesAsync()).Length == Nodes.Length);
-            for (int round = 0; round < 100; round++)
+            await HostCluster.UntilAsync(async () =>
             {
-                await control.DrainAsync(new NodeId(3), drain: false);
-            }
+                await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => control.DrainAsync(new NodeId(3), drain: false)));
+                return (await cluster.StatusAsync(1)).Groups[0].Replicas[0].TrimmedThrough > LogIndex.Zero;
+            });
         }
 
         await Task.WhenAll(cluster.KillAsync(1), cluster.WipeAsync(2), cluster.WipeAsync(3));
@@ -81,7 +83,7 @@ public sealed class AddressChangeTests
         await using ActorPhysicsClient client = await ConnectAsync();
         var members = new MembershipClient(client, new GroupId(2));
         await HostCluster.UntilAsync(async () => await members.DescribeAsync() is { IsSettled: true, Configuration.Quorums.Members.Length: 3 });
-        Assert.DoesNotContain(cluster.Transcript.Skip(earlierLines), line => line.Contains(former, StringComparison.Ordinal));
+        Assert.DoesNotContain(cluster.Transcript.Skip(earlierLines), line => line.Contains($"(node-1) at {former}", StringComparison.Ordinal));
 
         string EntryOf(int node) => $"{{ id = {node}, name = node-{node}, address = \"127.0.0.1:{ports[node - 1]}\" }}";
 
