@@ -25,7 +25,8 @@ public sealed class LateDisassociationTests
         {
             var akka = Cluster.Get(cluster.SystemOf(node));
             UniqueAddress successor = Cluster.Get(cluster.SystemOf(1)).SelfUniqueAddress;
-            await UntilAsync(() => Task.FromResult(akka.State.Members.Any(each => each.UniqueAddress == successor && each.Status == MemberStatus.Up)));
+            await UntilAsync(() =>
+                Task.FromResult(akka.State.Members.Any(each => each.UniqueAddress == successor && each.Status == MemberStatus.Up)));
             cluster.SystemOf(node).EventStream.Publish(new DisassociatedEvent(akka.SelfAddress, wiped, inbound: false));
         }
 

@@ -80,7 +80,8 @@ public sealed class ReplicaCountTests
         var control = new ControlClient(client);
 
         await UntilAsync(() => HasThreeConfigVotersAsync(client));
-        await UntilAsync(async () => await control.DescribeAsync("orders") is not null && (await MembersOfShardsAsync(control)).All(count => count == 3));
+        await UntilAsync(async () =>
+            await control.DescribeAsync("orders") is not null && (await MembersOfShardsAsync(control)).All(count => count == 3));
 
         Assert.Equal([2UL, 3, 4], (await control.NodesAsync()).Select(each => each.Node.Node.Value));
     }

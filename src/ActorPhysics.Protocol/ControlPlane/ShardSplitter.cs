@@ -1,5 +1,4 @@
 using System.Numerics;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;

@@ -14,7 +14,7 @@ internal sealed record SplitPolicy
     /// <summary>A space is split into no more shards than this.</summary>
     public int MostShards { get; init; } = 256;
 
-    /// <summary>For how many planning periods no node may have been absent, starting or stopping. It keeps splits out of a rolling deployment.</summary>
+    /// <summary>No node may have failed, started or stopped for so many planning periods. That keeps splits out of a deployment.</summary>
     public int CalmPeriods { get; init; } = 30;
 
     /// <summary>A larger shard is left to an operator, because a split pauses the shard's nodes for a time that grows with its size.</summary>

@@ -127,8 +127,9 @@ public static class NodeReportCodec
                 message.Keys.Divides);
         }
 
+        int load = Math.Max(1, (int)message.Load);
         return new GroupReport(
-            new LeaderEpoch(message.Epoch), configuration, message.Committed, keys, new ByteSize((long)message.SizeBytes), Math.Max(1, (int)message.Load))
+            new LeaderEpoch(message.Epoch), configuration, message.Committed, keys, new ByteSize((long)message.SizeBytes), load)
         {
             StateSize = new ByteSize((long)message.StateBytes),
         };

@@ -63,7 +63,8 @@ public sealed class AutomaticSplitTests
     private static async Task AddToEachAsync(HostCluster cluster, long expectedCents)
     {
         EntityClient entities = cluster.EntitiesOf(1);
-        long[] balances = await Task.WhenAll(Enumerable.Range(0, Wallets).Select(async id => await entities.Get<Wallet>($"w{id}").AskAsync(new Add(1))));
+        long[] balances = await Task.WhenAll(
+            Enumerable.Range(0, Wallets).Select(async id => await entities.Get<Wallet>($"w{id}").AskAsync(new Add(1))));
         Assert.All(balances, cents => Assert.Equal(expectedCents, cents));
     }
 }
