@@ -169,7 +169,7 @@ public sealed partial class LineReplica : IRoleSwitch
                 _state.Allowance = load.Allowance;
                 break;
             case FoundingAllowed:
-                _state.IsFoundingAllowed = true;
+                (_role as PreCandidateRole)?.OnFoundingAllowed();
                 break;
             case RecordsDurable durable:
                 OnDurable(durable.Through);

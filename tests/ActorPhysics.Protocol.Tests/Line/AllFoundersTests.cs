@@ -37,13 +37,13 @@ public sealed class AllFoundersTests
     {
         ReplicaUnderTest replica = Holding(4, isEmpty ? [] : [At(4, 1)], options: new LineOptions { NeedsFoundingConsent = true });
         replica.Pass(TimeSpan.FromMinutes(1));
+        replica.Fire(LineTimer.Election);
+
+        replica.Hear(new PreVoteAnswer(replica.From(2, 4), new LeaderEpoch(5), granted: true));
         if (isAllowed)
         {
             replica.Step(new FoundingAllowed(replica.Now));
         }
-
-        replica.Fire(LineTimer.Election);
-        replica.Hear(new PreVoteAnswer(replica.From(2, 4), new LeaderEpoch(5), granted: true));
 
         Assert.Equal(role, replica.Line.RoleKind);
     }

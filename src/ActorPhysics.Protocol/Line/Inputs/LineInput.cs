@@ -146,7 +146,7 @@ public sealed class MembershipRequested(MonotonicTime now, RequestToken request,
     public MembershipTarget Target { get; } = target;
 }
 
-/// <summary>The host has made sure that no node besides the founders holds anything of the group.</summary>
+/// <summary>The host has made sure that no node besides the founders holds anything of the group. It counts for the present pre-vote.</summary>
 internal sealed class FoundingAllowed(MonotonicTime now) : LineInput(now);
 
 /// <summary>The node of a member whose storage is lost now hosts an empty replica to take its place. Only a leader acts on it.</summary>

@@ -20,6 +20,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
     private MemberSet _refused = MemberSet.Empty;
     private LeaderEpoch _prospective;
     private MonotonicTime _due;
+    private bool _hasConsent;
 
     public override LineRole Kind => LineRole.PreCandidate;
 
@@ -28,7 +29,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
     private bool LacksFounder =>
         State.Options.NeedsAllFounders && State.Log.End == LogIndex.Zero && _granted.Count < State.Configuration.Quorums.Members.Length;
 
-    private bool LacksConsent => State.Options.NeedsFoundingConsent && State.Log.End == LogIndex.Zero && !State.IsFoundingAllowed;
+    private bool LacksConsent => State.Options.NeedsFoundingConsent && State.Log.End == LogIndex.Zero && !_hasConsent;
 
     public override void Enter()
     {
@@ -51,6 +52,12 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
 
     /// <summary>It could not hear the question, or not answer: after a restart of the whole group nodes find each other one by one.</summary>
     public override void OnPeerConnected(ReplicaId peer) => AskAgain(peer);
+
+    public void OnFoundingAllowed()
+    {
+        _hasConsent = true;
+        Count(State.Position, granted: true);
+    }
 
     public override void OnOutdone(ReplicaId peer) => AskAgain(peer);
 
@@ -115,8 +122,14 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
         }
     }
 
-    public override Role Fork(in RoleParts parts) =>
-        new PreCandidateRole(parts.State, parts.Roles, justLostLeader) { _granted = _granted, _refused = _refused, _prospective = _prospective, _due = _due };
+    public override Role Fork(in RoleParts parts) => new PreCandidateRole(parts.State, parts.Roles, justLostLeader)
+    {
+        _granted = _granted,
+        _refused = _refused,
+        _prospective = _prospective,
+        _due = _due,
+        _hasConsent = _hasConsent,
+    };
 
     public override void DigestTo(StateDigest digest)
     {
@@ -124,6 +137,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
         digest.Add(_refused, State.Configuration.Quorums);
         digest.Add(_prospective);
         digest.Add(justLostLeader);
+        digest.Add(LacksConsent);
     }
 }
 

@@ -149,9 +149,6 @@ internal sealed class ReplicaState
 
     public LoadAllowance Allowance { get; set; }
 
-    /// <summary>See <see cref="LineOptions.NeedsFoundingConsent"/>.</summary>
-    public bool IsFoundingAllowed { get; set; }
-
     /// <summary>How long a peer may take to answer before it counts as silent.</summary>
     public TimeSpan PeerTimeout => Options.ElectionTimeoutMaximum + Allowance.Silence;
 
@@ -454,7 +451,6 @@ internal sealed class ReplicaState
         HeardUntil = other.HeardUntil;
         Lost = other.Lost;
         Allowance = other.Allowance;
-        IsFoundingAllowed = other.IsFoundingAllowed;
         _records.AddRange(other._records);
         _gated.AddRange(other._gated);
         _trunkRecorded = other._trunkRecorded;
