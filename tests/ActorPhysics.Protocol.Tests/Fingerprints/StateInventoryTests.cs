@@ -139,6 +139,7 @@ public sealed class StateInventoryTests
         "PeerProgress.Run", "PeerProgress.Snapshot", "PeerProgress.SnapshotAskedAt", "PeerProgress.Sleeps", "PeerProgress.SnapshotMovedAt", "PeerProgress._inFlight",
         "PeerProgress.Missed",
         "PreCandidateRole._granted", "PreCandidateRole._prospective", "PreCandidateRole._refused", "PreCandidateRole.justLostLeader",
+        "PreCandidateRole._hasConsent",
         "RepairDesk._waiting",
         "RepairSeeker._askedIn", "RepairSeeker._target", "RepairSeeker._token",
         "ReplicaState.Boundaries", "ReplicaState.Configurations", "ReplicaState.Damage", "ReplicaState.Epoch", "ReplicaState.HandedOver", "ReplicaState.HeldCommit", "ReplicaState.Journal",
