@@ -78,6 +78,8 @@ public sealed class NodeReporter : ITimerTarget
 
     internal Func<bool> DeclinesLeaders { get; init; } = () => false;
 
+    internal Func<bool> HasWrongClock { get; init; } = () => false;
+
     internal Func<IEnumerable<GroupId>> DeclinedGroups { get; init; } = () => [];
 
     internal IExpectedShards? Shards { get; init; }
@@ -142,6 +144,7 @@ public sealed class NodeReporter : ITimerTarget
             WantsShards = Shards is { AreWanted: true },
             DeclinesLeaders = declinesLeaders,
             DeclinedGroups = declinesLeaders ? [] : [.. DeclinedGroups()],
+            HasWrongClock = HasWrongClock(),
             KnowsSetReplicas = true,
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));

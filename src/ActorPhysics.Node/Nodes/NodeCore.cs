@@ -346,6 +346,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     {
         IsConnected = peer => Ports.Network.IsConnected(peer),
         DeclinesLeaders = new LeaderFitness(this).DeclinesAll,
+        HasWrongClock = () => ClockWatch.IsOutvoted,
         DeclinedGroups = () => LeaderFitness.UnfitGroupsOf(this),
         Shards = Options.Node.TakesReplicas ? ExpectedShards : null,
     };

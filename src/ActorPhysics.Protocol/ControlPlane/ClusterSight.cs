@@ -28,6 +28,9 @@ internal sealed class NodeSight
 
     public bool DeclinesLeaders { get; set; }
 
+    /// <inheritdoc cref="NodeReport.HasWrongClock"/>
+    public bool HasWrongClock { get; set; }
+
     /// <inheritdoc cref="NodeReport.KnowsSetReplicas"/>
     public bool KnowsSetReplicas { get; set; }
 
@@ -126,6 +129,7 @@ internal sealed class ClusterSight
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
         sight.Claim = (report.Name, report.Address);
         sight.DeclinesLeaders = report.DeclinesLeaders;
+        sight.HasWrongClock = report.HasWrongClock;
         sight.KnowsSetReplicas = report.KnowsSetReplicas;
         sight.DeclinedGroups = [.. report.DeclinedGroups];
         sight.IsWhole |= report.IsWhole;

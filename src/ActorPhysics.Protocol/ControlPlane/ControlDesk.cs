@@ -82,7 +82,8 @@ internal sealed class ControlDesk(ConfigPolicy policy)
 
     /// <summary>Whether the node has reported lately, is neither catching up nor stopping, and runs a release that takes part in growth.</summary>
     public bool IsFit(NodeId node) =>
-        Sight.Of(node) is { IsWhole: true, IsDoubted: false, DeclinesLeaders: false, KnowsSetReplicas: true } sight
+        Sight.Of(node) is { IsWhole: true, IsDoubted: false, KnowsSetReplicas: true } sight
+        && (!sight.DeclinesLeaders || sight.HasWrongClock)
         && Now - sight.LastHeard <= 2 * Policy.PlanEvery;
 
     /// <summary>Forgets outcomes that have shown, or never will.</summary>

@@ -41,6 +41,9 @@ public sealed record NodeReport(
     /// <summary>Whether the node is stopping, or has just started and is still catching up.</summary>
     internal bool DeclinesLeaders { get; init; }
 
+    /// <summary>Whether a majority contradicts its clock. It then declines leaders, and still holds copies as well as any node.</summary>
+    internal bool HasWrongClock { get; init; }
+
     /// <summary>The groups whose replicas there are unfit to lead. Empty while it declines all leaders.</summary>
     internal ImmutableArray<GroupId> DeclinedGroups { get; init; } = [];
 

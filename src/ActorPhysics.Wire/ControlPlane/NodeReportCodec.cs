@@ -35,6 +35,7 @@ public static class NodeReportCodec
             Sequence = report.Sequence,
             WantsShards = report.WantsShards,
             DeclinesLeaders = report.DeclinesLeaders,
+            HasWrongClock = report.HasWrongClock,
             KnowsSetReplicas = report.KnowsSetReplicas,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
@@ -85,6 +86,7 @@ public static class NodeReportCodec
             Sequence = message.Sequence,
             WantsShards = message.WantsShards,
             DeclinesLeaders = message.DeclinesLeaders,
+            HasWrongClock = message.HasWrongClock,
             KnowsSetReplicas = message.KnowsSetReplicas,
             DeclinedGroups = [.. message.DeclinedGroups.Select(group => new GroupId(group))],
         };

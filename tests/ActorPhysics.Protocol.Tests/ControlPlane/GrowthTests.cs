@@ -43,6 +43,17 @@ public sealed class GrowthTests : ControllerBench
         Assert.Empty(Proposed().OfType<RegisterNode>());
     }
 
+    [Fact]
+    public void A_wrong_clock_does_not_keep_a_cluster_at_one_copy()
+    {
+        TakeOffice();
+
+        SendOrder[] joins = Tick(Voters(1), Fit(1) with { DeclinesLeaders = true, HasWrongClock = true }, Fit(2), Fit(3));
+
+        Assert.Equal(2, joins.Length);
+        Assert.Contains(new SetReplicas("orders", 3), Proposed());
+    }
+
     [Theory]
     [InlineData("is silent")]
     [InlineData("catches up")]

@@ -42,6 +42,7 @@ public sealed class NodeReportCodecTests
         Sequence = 9,
         DeclinesLeaders = true,
         DeclinedGroups = [new GroupId(7)],
+        HasWrongClock = true,
         KnowsSetReplicas = true,
     };
 
@@ -57,6 +58,7 @@ public sealed class NodeReportCodecTests
         Assert.Equal(9UL, read.Sequence);
         Assert.True(read.DeclinesLeaders);
         Assert.Equal(new GroupId(7), Assert.Single(read.DeclinedGroups));
+        Assert.True(read.HasWrongClock);
         Assert.True(read.KnowsSetReplicas);
         Assert.Equal(700, read.Led[2].StateSize.Bytes);
         Assert.Equal(
