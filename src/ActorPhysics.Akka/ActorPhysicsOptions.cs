@@ -66,7 +66,10 @@ public sealed class ActorPhysicsOptions
     /// <summary>This node's failure domain, such as a rack or an availability zone. The replicas of each shard are spread over zones.</summary>
     public string? Zone { get; set; }
 
-    /// <summary>True if the first start needs every founder, so that lost disks cannot lead to an empty cluster. Off by default.</summary>
+    /// <summary>
+    /// True if the first start needs every founder, so that lost disks cannot lead to an empty cluster. With fewer than three founders it needs
+    /// every listed node. Off by default.
+    /// </summary>
     public bool? NeedsAllFounders { get; set; }
 
     /// <summary>The ids that a node logs when it stops for an older cluster of its name. With them it serves again, without the older data.</summary>

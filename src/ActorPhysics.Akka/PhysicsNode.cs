@@ -93,7 +93,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _client = new SystemClient(system, Settings, _actor, clock);
         client.SetResult(Client);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
-        _archive = StartArchive();
+        _archive = ArchiveWatch.IsWanted(Settings.Options) ? new ArchiveHost(Settings.Options.Archive, Client, WithArchiveWatchAsync) : null;
         _ = CloseClientAsync();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
         CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
@@ -328,9 +328,13 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private IActorRef ActorOnce(string name, Func<Props> props) =>
         _actors.GetOrAdd(name, new Lazy<IActorRef>(() => _system.SystemActorOf(props(), Uri.EscapeDataString($"{ActorName}-{name}")))).Value;
 
-    private ArchiveHost? StartArchive() => ArchiveWatch.IsWanted(Settings.Options)
-        ? new ArchiveHost(Settings.Options.Archive, Client, () => AskCoreAsync<bool>((core, answer) => answer(core.Archive!.IsResponsible), Nearby))
-        : null;
+    private Task<bool> WithArchiveWatchAsync(Action<ArchiveWatch> work) => AskCoreAsync<bool>(
+        (core, answer) =>
+        {
+            work(core.Archive!);
+            answer(true);
+        },
+        Nearby);
 
     private async Task CloseClientAsync()
     {

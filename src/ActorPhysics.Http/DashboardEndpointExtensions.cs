@@ -38,7 +38,8 @@ public static class DashboardEndpointExtensions
 
     /// <summary>
     /// Lets the viewers who meet an authorization policy search for entities, and see their ids, states, timers, owed work and events. That covers
-    /// all entities, and no <c>IEntityFilter</c> runs. Without this call, a mapped dashboard shows those to nobody.
+    /// all entities, and no <c>IEntityFilter</c> runs. Without this call, a mapped dashboard shows those to nobody, except for the ids in the
+    /// effects of a group.
     /// </summary>
     /// <param name="dashboard">What <c>MapActorPhysicsDashboard</c> has returned.</param>
     /// <param name="policy">The name of a policy of ASP.NET Core's authorization. Its resource is the <see cref="HttpContext"/>.</param>

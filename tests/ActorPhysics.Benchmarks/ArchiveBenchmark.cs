@@ -16,7 +16,8 @@ internal sealed class ArchiveBenchmark : IDisposable
 {
     private const int Clients = 64;
     private const int Accounts = 10_000;
-    private const int Rounds = 5;
+    private const int WarmUpRounds = 2;
+    private const int Rounds = 9;
 
     // Continuous backup promises to have a write by then.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
@@ -24,22 +25,27 @@ internal sealed class ArchiveBenchmark : IDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-benchmark-");
 
-    /// <summary>Two clusters of three nodes take turns. Each call changes 200 bytes of a state of 2 KB. Round 0 warms up.</summary>
+    /// <summary>Two clusters of three nodes take turns. Each call changes 200 bytes of a state of 2 KB. Two rounds warm up.</summary>
     public async Task CompareAsync(TimeSpan turn)
     {
         await using TestCluster plain = await StartClusterAsync("null");
         await using TestCluster archived = await StartClusterAsync(JsonSerializer.Serialize(PathOf("archive")));
         Console.WriteLine("| round | calls/s without | with | ratio | 99.9% within, ms, without | with | archived bytes a call |");
+        List<double> ratios = [];
         for (int round = 0; round <= Rounds; round++)
         {
-            TimeSpan time = round == 0 ? 2 * turn : turn;
-            (int Calls, double SlowMs) without = await LoadAsync(plain, time);
+            // The rate falls as the stores grow, so the order alternates.
             long before = BytesIn("archive");
-            (int Calls, double SlowMs) with = await LoadAsync(archived, time);
+            (int Calls, double SlowMs) first = await LoadAsync(round % 2 == 0 ? plain : archived, turn);
+            (int Calls, double SlowMs) second = await LoadAsync(round % 2 == 0 ? archived : plain, turn);
+            ((int Calls, double SlowMs) without, (int Calls, double SlowMs) with) = round % 2 == 0 ? (first, second) : (second, first);
+            ratios.Add((double)with.Calls / without.Calls);
             Console.WriteLine(
-                $"| {round} | {without.Calls / time.TotalSeconds:F0} | {with.Calls / time.TotalSeconds:F0} | {(double)with.Calls / without.Calls:F2} "
+                $"| {round} | {without.Calls / turn.TotalSeconds:F0} | {with.Calls / turn.TotalSeconds:F0} | {ratios[^1]:F2} "
                 + $"| {without.SlowMs:F0} | {with.SlowMs:F0} | {(BytesIn("archive") - before) / with.Calls} |");
         }
+
+        Console.WriteLine($"geometric mean of the ratios: {Math.Exp(ratios.Skip(WarmUpRounds).Average(Math.Log)):F2}");
     }
 
     /// <summary>Restores one node twice: by replaying the calls that made the entities, and then from the base of that restored node.</summary>

@@ -42,7 +42,7 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
     /// <exception cref="InvalidDataException">The state is damaged, the machine cannot read it, or a space does not fit on the nodes.</exception>
     public string? Write(Stream backup, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
     {
-        ReplicatedState state = BackupState.Restore(settings.Machine, backup);
+        ReplicatedState state = BackupState.Restore(settings.Machine, backup, settings.ResultCheck);
         try
         {
             Write(state, former, replay, journal, snapshots);

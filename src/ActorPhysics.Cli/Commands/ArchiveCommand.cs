@@ -69,9 +69,9 @@ internal static class ArchiveCommand
             Console.WriteLine($"base: {ArchiveTime.Text(each.TakenAt)}");
         }
 
-        if (tail.Last is null)
+        if ((tail.MissingPoint ?? (tail.Last is null ? tail.Number : null)) is { } point)
         {
-            Console.WriteLine($"warning: the object '{ArchiveNames.Point(tail.Number)}' is damaged or missing");
+            Console.WriteLine($"warning: the object '{ArchiveNames.Point(point)}' is damaged or missing");
         }
     }
 }

@@ -52,7 +52,7 @@ internal sealed class BackupInput : IDisposable
     {
         Core.Time.LogTime? asked = ArchiveTime.Parse(time ?? ArchiveTime.Latest);
         using IArchiveStore store = ArchiveStores.Open(address);
-        var reader = new ArchiveReader(new ArchiveObjects(store, cancellation));
+        var reader = new ArchiveReader(new ArchiveObjects(store, cancellation) { ReadRetries = ArchiveObjects.PatientRetries });
         RestoreChoice choice = reader.Find(asked);
         Console.Error.WriteLine($"reading the restore point of {ArchiveTime.Text(choice.Manifest.TakenAt)}");
         foreach (string warning in choice.Warnings)

@@ -9,14 +9,23 @@ internal static class ArchiveRetention
     private const int DeletesAtOnce = 16;
 
     /// <summary>
-    /// How many of the oldest bases may go. The newest base that is older than the retention stays, because the points after it need it. So do
-    /// as many later ones as the retention has base intervals, so that a clock which jumps ahead cannot empty the archive.
+    /// How many of the oldest bases may go. The newest base that is older than the retention stays, because the points after it need it. The time
+    /// from one base to the next counts as at most a base interval, so that a clock which jumps cannot empty the archive.
     /// </summary>
     public static int CountExpired(IReadOnlyList<BaseName> bases, LogTime now, ArchivePolicy policy)
     {
-        int old = bases.TakeWhile(each => ArchiveTime.Between(each.TakenAt, now) >= policy.Retention).Count();
-        int wanted = (int)Math.Ceiling(policy.Retention / policy.BaseInterval);
-        return Math.Max(0, Math.Min(old, bases.Count - wanted) - 1);
+        TimeSpan age = TimeSpan.Zero;
+        for (int index = bases.Count - 1; index > 0; index--)
+        {
+            TimeSpan step = ArchiveTime.Between(bases[index].TakenAt, index == bases.Count - 1 ? now : bases[index + 1].TakenAt);
+            age += TimeSpan.FromTicks(Math.Clamp(step.Ticks, 0, policy.BaseInterval.Ticks));
+            if (age >= policy.Retention)
+            {
+                return index;
+            }
+        }
+
+        return 0;
     }
 
     /// <summary>Bases go first, so that a crash leaves none without its parts or points.</summary>
@@ -24,7 +33,7 @@ internal static class ArchiveRetention
     {
         List<BaseName> bases = await archive.ListBasesAsync().ConfigureAwait(false);
         int expired = CountExpired(bases, now, policy);
-        if (expired == 0)
+        if (bases.Count == 0)
         {
             return;
         }
@@ -34,7 +43,13 @@ internal static class ArchiveRetention
             await archive.DeleteAsync(name.ToString()).ConfigureAwait(false);
         }
 
-        foreach (string folder in (string[])[ArchiveNames.Points, ArchiveNames.Parts])
+        // An earlier attempt may have failed after it deleted the bases.
+        if (expired == 0 && !await archive.HasPointAsync(bases[0].After - 1).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        foreach (string folder in (string[])[ArchiveNames.Parts, ArchiveNames.Points])
         {
             IReadOnlyList<string> names = await archive.ListAsync(folder).ConfigureAwait(false);
             foreach (string[] some in names.Where(name => ArchiveNames.PointOf(name) < bases[expired].After).Chunk(DeletesAtOnce))

@@ -16,8 +16,11 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
 {
     private const int MaxGaps = 32;
 
+    /// <summary>A point after the newest base that is gone, so that the later ones need a new base; null if none is.</summary>
+    public ulong? MissingPoint { get; init; }
+
     /// <summary>Whether the last point can be restored.</summary>
-    public bool HasBase => Last is not null && Bases is [.., BaseName newest] && Last.Continues(newest);
+    public bool HasBase => Last is not null && MissingPoint is null && Bases is [.., BaseName newest] && Last.Continues(newest);
 
     public ImmutableArray<ArchiveGap> Gaps => Last?.GapsAmong(Bases) ?? [];
 
@@ -34,15 +37,20 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
     public static async Task<ArchiveTail> ReadAsync(ArchiveObjects archive)
     {
         List<BaseName> bases = await archive.ListBasesAsync().ConfigureAwait(false);
-        ulong number = await archive.FindLastPointAsync(bases).ConfigureAwait(false);
+        ulong after = bases.LastOrDefault().After;
         ArchivedBytes? newest = null;
-        while (bases.Count > 0 && (newest = await OrNullAsync(archive.ReadBaseAsync(bases[^1])).ConfigureAwait(false)) is null)
+        while (bases.Count > 0 && (newest = await FindWholeAsync(archive, bases[^1]).ConfigureAwait(false)) is null)
         {
             bases.RemoveAt(bases.Count - 1);
         }
 
+        List<ulong> points = await archive.ListLastPointsAsync(bases).ConfigureAwait(false);
+        ulong number = Math.Max(after, points.LastOrDefault());
         RestorePoint? last = number == 0 ? null : await OrNullAsync(archive.ReadPointAsync(number)).ConfigureAwait(false);
-        return new ArchiveTail(number, last, [.. bases], newest?.Length ?? 0);
+        return new ArchiveTail(number, last, [.. bases], newest?.Length ?? 0)
+        {
+            MissingPoint = bases is [.., BaseName start] ? FirstMissing(points, start.After) : null,
+        };
     }
 
     /// <summary>The point that follows the last one.</summary>
@@ -50,6 +58,12 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
     /// <param name="trouble">What kept earlier attempts from succeeding, if anything is known.</param>
     public RestorePoint Next(BackupManifest cut, ArchivedBytes logs, string? obstacle, string? trouble)
     {
+        if (Last is not null && ArchiveTime.Between(cut.TakenAt, Last.Time) > ArchiveTime.MaxDistance)
+        {
+            // A restore looks for a time from the last base before it, so the times that come again need one of their own.
+            obstacle ??= "the clock was set back";
+        }
+
         ArchiveGap? gap = (Last, obstacle) switch
         {
             (null, _) when Bases is [.., BaseName newest] => new(newest.TakenAt, default, "the last restore point was damaged or missing"),
@@ -60,7 +74,10 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
             _ => null,
         };
         ImmutableArray<ArchiveGap> gaps = gap is null ? Gaps : [.. Gaps.TakeLast(MaxGaps - 1), gap];
-        return new RestorePoint(Number + 1, cut, Last is null || obstacle is not null ? Number + 1 : Last.Since, logs, gaps);
+        return new RestorePoint(Number + 1, cut, Last is null || obstacle is not null ? Number + 1 : Last.Since, logs, gaps)
+        {
+            Deployed = Last is null || HasOtherBuilds(Last.Manifest, cut) ? Number + 1 : Last.Deployed,
+        };
     }
 
     /// <summary>Takes an empty archive for a cluster.</summary>
@@ -80,6 +97,23 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
             : $"another cluster with the id '{owner.Cluster}', or to this one before it lost its disks";
         throw new InvalidDataException($"The archive belongs to {whose}. Nothing is written to it: restore from it, or set an empty one.");
     }
+
+    private static bool HasOtherBuilds(BackupManifest earlier, BackupManifest later) => earlier.Groups
+        .Join(later.Groups, group => group.Id, group => group.Id, (before, now) => before.Build != now.Build)
+        .Any(differs => differs);
+
+    private static ulong? FirstMissing(List<ulong> points, ulong after)
+    {
+        ulong present = (ulong)points.TakeWhile((number, index) => number == after + 1 + (ulong)index).Count();
+        return present < (ulong)points.Count ? after + 1 + present : null;
+    }
+
+    /// <summary>Null if the base lacks a part. Their contents are checked only by a restore.</summary>
+    private static async Task<ArchivedBytes?> FindWholeAsync(ArchiveObjects archive, BaseName name) =>
+        await OrNullAsync(archive.ReadBaseAsync(name)).ConfigureAwait(false) is { } file
+        && (file.Parts == 0 || (await archive.ListAsync(file.Folder).ConfigureAwait(false)).Count >= file.Parts)
+            ? file
+            : null;
 
     private static async Task<T?> OrNullAsync<T>(Task<T> read)
         where T : class

@@ -17,7 +17,7 @@ internal sealed class Archiver
     private const uint FirstPauseMs = 200;
     private const uint MaxPauseMs = 1600;
 
-    // Cuts that fail hold writes back for at most a fifth of the time.
+    // Cuts hold writes back for at most a fifth of the time.
     private const int RestPerPause = 4;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
@@ -34,6 +34,7 @@ internal sealed class Archiver
     private long _tailReadAt;
     private long _pointStoredAt;
     private uint _pauseMs = FirstPauseMs;
+    private TimeSpan _leastRest;
     private ArchiveStatus _status = ArchiveStatus.Unknown;
 
     public Archiver(ActorPhysicsClient client, IArchiveStore store, ArchivePolicy policy, CancellationToken cancellation)
@@ -107,10 +108,13 @@ internal sealed class Archiver
         long began = Clock.GetTimestamp();
         var cut = new ClusterCut(_client, _cancellation) { PositionsOnly = true };
         TimeSpan rest = _policy.Interval;
+        _leastRest = _policy.Interval / 8;
         try
         {
             LogTime restorable = await AdvanceAsync(cut).ConfigureAwait(false);
-            _status = new ArchiveStatus(restorable, _bases.Trouble ?? "", NeedsAttention: _bases.Trouble is not null, _tail?.Gaps.LastOrDefault());
+            string? trouble = _bases.Trouble
+                ?? (_tail?.MissingPoint is { } gone ? $"The object '{ArchiveNames.Point(gone)}' is missing, so a new base is being stored." : null);
+            _status = new ArchiveStatus(restorable, trouble ?? "", NeedsAttention: trouble is not null, _tail?.Gaps.LastOrDefault());
             rest = _tail is { HasBase: true } ? rest - Clock.GetElapsedTime(began) : RetryDelay;
         }
         catch (Exception fault) when (ClusterCut.IsTransient(fault))
@@ -129,8 +133,7 @@ internal sealed class Archiver
             Archive = _status,
             Archived = [.. _tail?.Last?.Manifest.Groups.Select(group => group.Mark) ?? []],
         }).ConfigureAwait(false);
-        TimeSpan least = _pauseMs > FirstPauseMs ? TimeSpan.FromMilliseconds(RestPerPause * _pauseMs / 2) : _policy.Interval / 8;
-        return rest > least ? rest : least;
+        return rest > _leastRest ? rest : _leastRest;
     }
 
     /// <returns>The latest time that can be restored.</returns>
@@ -175,8 +178,7 @@ internal sealed class Archiver
         ClientRuntime runtime = _client.Options.Runtime;
         var logs = new PartWriter(_archive, ArchiveNames.PartFolder(tail.Number + 1, runtime.NextId()), _policy.PartBytes, runtime);
         await using ConfiguredAsyncDisposable closing = logs.ConfigureAwait(false);
-        string? obstacle = tail.Last is null ? null
-            : await new LogCopier(_client, cut, logs, _cancellation).CopyAsync(tail.Last.Manifest, manifest).ConfigureAwait(false);
+        string? obstacle = tail.Last is null ? null : await CopyLogsAsync(cut, tail.Last.Manifest, manifest, logs).ConfigureAwait(false);
         string? trouble = _status.Trouble is "" ? null : _status.Trouble;
         RestorePoint point = tail.Next(manifest, obstacle is null ? logs.Describe() : new(), obstacle, trouble);
         await runtime.Yield();
@@ -192,12 +194,36 @@ internal sealed class Archiver
         return tail with { Number = point.Number, Last = point };
     }
 
+    /// <inheritdoc cref="LogCopier.CopyAsync(BackupManifest, BackupManifest)"/>
+    private async Task<string?> CopyLogsAsync(ClusterCut cut, BackupManifest earlier, BackupManifest later, PartWriter logs)
+    {
+        long began = Clock.GetTimestamp();
+        try
+        {
+            string? obstacle = await new LogCopier(_client, cut, logs, _cancellation).CopyAsync(earlier, later).ConfigureAwait(false);
+            await (obstacle is null ? Task.CompletedTask : logs.AbandonAsync()).ConfigureAwait(false);
+            return obstacle;
+        }
+        catch (RequestException)
+        {
+            // The point after an outage is long, and each attempt uploads all of it.
+            _leastRest += logs.Length >= _policy.PartBytes ? Clock.GetElapsedTime(began) : TimeSpan.Zero;
+            await logs.AbandonAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
     private async Task<BackupManifest> CutAsync(ClusterCut cut)
     {
+        long began = Clock.GetTimestamp();
         try
         {
             BackupManifest? manifest = await cut.PauseAsync(_pauseMs).ConfigureAwait(false) ? await cut.ConfirmAsync().ConfigureAwait(false) : null;
-            _pauseMs = manifest is null ? Math.Min(2 * _pauseMs, MaxPauseMs) : FirstPauseMs;
+            double pausedMs = Math.Min(_pauseMs, Clock.GetElapsedTime(began).TotalMilliseconds);
+            _leastRest = TimeSpan.FromMilliseconds(Math.Max(_leastRest.TotalMilliseconds, RestPerPause * pausedMs));
+
+            // A slow cluster keeps the pause that it needs, or each of its points would begin with attempts that fail.
+            _pauseMs = (uint)Math.Clamp(2 * (manifest is null ? _pauseMs : pausedMs), FirstPauseMs, MaxPauseMs);
             return manifest ?? throw new RequestTimedOutException(cut.Trouble);
         }
         finally

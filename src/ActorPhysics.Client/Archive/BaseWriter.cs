@@ -10,14 +10,17 @@ namespace ActorPhysics.Client.Archive;
 /// <summary>Takes bases and applies the retention in the background, while restore points go on. Only its archiver's loop calls it.</summary>
 internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archive, ArchivePolicy policy, CancellationToken cancellation)
 {
-    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxRest = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan PruningRetryDelay = TimeSpan.FromMinutes(1);
 
     private Task? _upload;
     private Task? _pruning;
     private string? _uploadTrouble;
     private string? _pruningTrouble;
-    private TimeSpan _retryDelay;
-    private long _failedAt;
+    private long _uploadBegan;
+    private long _uploadEnded;
+    private long _pruningEnded;
+    private TimeSpan _rest;
     private long _logBytes;
 
     /// <summary>Null unless the last attempt at a base or at deleting failed.</summary>
@@ -41,6 +44,7 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         if (_pruning is { IsCompleted: true } pruning)
         {
             _pruning = null;
+            _pruningEnded = Clock.GetTimestamp();
             _pruningTrouble = TroubleOf(pruning, "Old restore points could not be deleted");
             hasChanged = true;
         }
@@ -51,28 +55,31 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         }
 
         _upload = null;
+        _uploadEnded = Clock.GetTimestamp();
         _uploadTrouble = TroubleOf(upload, "A base could not be stored");
-        if (_uploadTrouble is not null)
-        {
-            _failedAt = Clock.GetTimestamp();
-            _retryDelay = _retryDelay < MaxRetryDelay / 2 ? (2 * _retryDelay) + policy.Interval : MaxRetryDelay;
-            return hasChanged;
-        }
 
-        _retryDelay = TimeSpan.Zero;
-        _pruning ??= ArchiveRetention.PruneAsync(archive, Now, policy);
-        return true;
+        // When one break follows another, bases take at most half of the time.
+        _rest = _uploadTrouble is null ? Clock.GetElapsedTime(_uploadBegan) : (2 * _rest) + policy.Interval;
+        _rest = _rest < MaxRest ? _rest : MaxRest;
+        _pruning ??= _uploadTrouble is null ? ArchiveRetention.PruneAsync(archive, Now, policy) : null;
+        return hasChanged || _uploadTrouble is null;
     }
 
     public void StartIfDue(ArchiveTail tail)
     {
+        if (_pruningTrouble is not null && Clock.GetElapsedTime(_pruningEnded) >= PruningRetryDelay)
+        {
+            _pruning ??= ArchiveRetention.PruneAsync(archive, Now, policy);
+        }
+
         if (!IsDue(tail))
         {
             // Another node may have stored the base that failed here.
             _uploadTrouble = null;
         }
-        else if (_upload is null && Clock.GetElapsedTime(_failedAt) >= _retryDelay)
+        else if (_upload is null && Clock.GetElapsedTime(_uploadEnded) >= _rest)
         {
+            _uploadBegan = Clock.GetTimestamp();
             _upload = UploadAsync(tail.Number);
         }
     }
@@ -82,15 +89,15 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
 
     private bool IsDue(ArchiveTail tail)
     {
-        if (!tail.HasBase)
+        // A new build need not be able to replay the commands of the one before.
+        if (!tail.HasBase || tail.Bases[^1].After < tail.Last!.Deployed)
         {
             return true;
         }
 
-        // A base from the future was dated by a wrong clock, and a restore to today's times would not find it.
         TimeSpan age = ArchiveTime.Between(tail.Bases[^1].TakenAt, Now);
         bool hasLongLog = _logBytes >= Math.Max(policy.MinLogBytesPerBase, tail.BaseBytes);
-        return age >= policy.BaseInterval || age < -ArchiveTime.MaxDistance || (hasLongLog && age >= policy.MinBaseInterval);
+        return age >= policy.BaseInterval || (hasLongLog && age >= policy.MinBaseInterval);
     }
 
     private async Task UploadAsync(ulong after)

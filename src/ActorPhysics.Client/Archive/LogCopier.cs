@@ -36,7 +36,8 @@ internal sealed class LogCopier(ActorPhysicsClient client, ClusterCut cut, Strea
         null => null,
         _ when before.Incarnation != now.Incarnation => "was recovered by force",
         _ when before.Index > now.Index => "has gone back to an earlier state",
-        _ when before.Index == now.Index && before.Digest != now.Digest => "has another state than the archive",
+        { EntryHash: not 0 } when before.Index == now.Index && now.EntryHash != 0 && before.EntryHash != now.EntryHash =>
+            "has another history than the archive",
         _ => null,
     };
 
@@ -74,7 +75,7 @@ internal sealed class LogCopier(ActorPhysicsClient client, ClusterCut cut, Strea
                     await client.OrderAsync(node, RequestKind.Backup, after.Group, request, ReadTimeout, cancellation).ConfigureAwait(false);
                 await client.Options.Runtime.Yield();
                 ArchivedLog log = ArchivedLog.Parser.ParseFrom(answer.Span);
-                if (log.Obstacle.Length == 0)
+                if (!log.IsLocalObstacle)
                 {
                     return (log, answer);
                 }

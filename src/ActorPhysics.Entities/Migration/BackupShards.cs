@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Handoffs;

@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Archive;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Wire.Archive;
@@ -13,17 +14,22 @@ internal sealed class ArchiveHost : IAsyncDisposable
     private static readonly TimeSpan LastPointTimeout = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Func<Action<ArchiveWatch>, Task> _onLoop;
     private readonly IArchiveStore _store;
     private readonly Archiver _archiver;
     private readonly Task _run;
 
     /// <param name="client">The node's own.</param>
-    /// <param name="isResponsible">Reads <see cref="ArchiveWatch.IsResponsible"/> on the node's loop.</param>
-    public ArchiveHost(ArchiveSettings settings, ActorPhysicsClient client, Func<Task<bool>> isResponsible)
+    /// <param name="onLoop">Runs work on the node's loop.</param>
+    public ArchiveHost(ArchiveSettings settings, ActorPhysicsClient client, Func<Action<ArchiveWatch>, Task> onLoop)
     {
+        var policy = new ArchivePolicy(settings.Interval, settings.BaseInterval, settings.Retention);
+        _onLoop = onLoop;
         _store = ArchiveStores.Open(settings.Address!);
-        _archiver = new Archiver(client, _store, new ArchivePolicy(settings.Interval, settings.BaseInterval, settings.Retention), _stopping.Token);
-        _run = Task.Run(() => _archiver.RunAsync(() => AskAsync(isResponsible)), CancellationToken.None);
+        _archiver = new Archiver(client, _store, policy, _stopping.Token);
+        _run = Task.WhenAll(
+            Task.Run(() => _archiver.RunAsync(() => AskAsync(watch => watch.IsResponsible)), CancellationToken.None),
+            Task.Run(() => CheckAccessAsync(policy), CancellationToken.None));
     }
 
     /// <summary>Writes a last restore point before an orderly stop, so that the archive of a single node has all its writes.</summary>
@@ -32,21 +38,50 @@ internal sealed class ArchiveHost : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _run.ConfigureAwait(false);
+        await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _store.Dispose();
         _stopping.Dispose();
     }
 
-    /// <summary>A node that does not answer is starting, stopping or stalled.</summary>
-    private async Task<bool> AskAsync(Func<Task<bool>> isResponsible)
+    /// <summary>Finds a folder that is not shared, or a key that is missing, before this node has to write the archive.</summary>
+    private async Task CheckAccessAsync(ArchivePolicy policy)
+    {
+        while (true)
+        {
+            LogTime heard = await AskAsync(watch => watch.IsResponsible ? default : watch.Status.Restorable).ConfigureAwait(false);
+            string? trouble = heard == default ? null : await FindTroubleAsync(heard).ConfigureAwait(false);
+            await AskAsync(watch => watch.OwnTrouble = trouble).ConfigureAwait(false);
+            TimeSpan rest = heard != default && trouble is null ? policy.RecheckInterval : policy.Interval * 2;
+            await Task.Delay(rest, _stopping.Token).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<string?> FindTroubleAsync(LogTime heard)
     {
         try
         {
-            return await isResponsible().WaitAsync(_stopping.Token).ConfigureAwait(false);
+            ArchiveTail tail = await ArchiveTail.ReadAsync(new ArchiveObjects(_store, _stopping.Token)).ConfigureAwait(false);
+            return ArchiveTime.Between(tail.Restorable, heard) <= ArchiveTime.MaxDistance ? null
+                : $"it does not find the leader's restore points in '{_store.Location}'. All nodes need the same archive, and a folder must be shared";
+        }
+        catch (IOException fault)
+        {
+            return fault.Message;
+        }
+    }
+
+    /// <summary>Gives <c>default</c> if the node does not answer, because it is starting, stopping or stalled.</summary>
+    private async Task<T?> AskAsync<T>(Func<ArchiveWatch, T> question)
+    {
+        T? answer = default;
+        try
+        {
+            await _onLoop(watch => answer = question(watch)).WaitAsync(_stopping.Token).ConfigureAwait(false);
+            return answer;
         }
         catch (Exception)
         {
-            return false;
+            return default;
         }
     }
 }

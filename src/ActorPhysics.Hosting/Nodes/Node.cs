@@ -253,7 +253,11 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         }).GetAwaiter().GetResult();
         if (_core.Archive is { } watch)
         {
-            _archive = new ArchiveHost(_options.Archive, _client.Value, () => OnLoopAsync(() => watch.IsResponsible));
+            _archive = new ArchiveHost(_options.Archive, _client.Value, work => OnLoopAsync(() =>
+            {
+                work(watch);
+                return true;
+            }));
         }
 
         NodeLog.Started(_logger, _options.OwnNode.Name, _options.Cluster.Id, Address.ToString()!, groups, Path.GetFullPath(_options.Node.DataDir));

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
-using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Backup;
@@ -37,25 +37,37 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             throw new InvalidDataException($"The archive '{archive.Location}' has no restore point.");
         }
 
-        ulong last = archive.FindLastPointAsync(bases).GetAwaiter().GetResult();
+        ulong last = archive.ListLastPointsAsync(bases).GetAwaiter().GetResult().LastOrDefault(bases[^1].After);
         List<string> damage = [];
+        InvalidDataException? refusal = null;
+        BaseName? tried = null;
         BaseName[] candidates = [.. bases.Where(each => time is null || each.TakenAt <= time).Reverse()];
-        foreach (BaseName start in candidates)
-        {
-            if (TryCheck(start, damage) is { } manifest)
-            {
-                (RestoreChoice choice, string? obstacle) = Follow(new RestoreChoice(start, Point: 0, manifest), last, time);
 
-                // The logs go on across bases, so an older base can stand in for a damaged one.
-                obstacle ??= damage.Count > 0 && choice.Point <= candidates[0].After ? damage[0] : null;
-                obstacle ??= time is { } asked && ArchiveTime.Between(choice.Manifest.TakenAt, asked) > ArchiveTime.MaxDistance
-                    ? $"It has no restore point for {ArchiveTime.Text(asked)}: that time is in a gap, or after its end."
-                    : null;
-                return obstacle is null ? choice with { Warnings = [.. damage, .. choice.Warnings] } : throw Refusal(obstacle, choice);
+        // After a refusal, only a base from before the clock was set back can be closer to the time.
+        foreach (BaseName start in candidates.Where(each => tried is null || (time is not null && each.TakenAt > tried.Value.TakenAt)))
+        {
+            if (TryCheck(start, damage) is not { } manifest)
+            {
+                continue;
             }
+
+            (RestoreChoice choice, string? obstacle) = Follow(new RestoreChoice(start, Point: 0, manifest), last, time);
+
+            // The logs go on across bases, so an older base can stand in for a damaged one.
+            obstacle ??= damage.Count > 0 && choice.Point <= candidates[0].After ? damage[0] : null;
+            obstacle ??= time is { } asked && ArchiveTime.Between(choice.Manifest.TakenAt, asked) > ArchiveTime.MaxDistance
+                ? $"It has no restore point for {ArchiveTime.Text(asked)}: that time is in a gap, or after its end."
+                : null;
+            if (obstacle is null)
+            {
+                return choice with { Warnings = [.. damage, .. choice.Warnings, .. ClockWarnings(bases, last, time)] };
+            }
+
+            refusal = Refusal(obstacle, choice);
+            tried = start;
         }
 
-        throw new InvalidDataException(damage.Count > 0
+        throw refusal ?? new InvalidDataException(damage.Count > 0
             ? $"The archive '{archive.Location}' has no whole base for that time. {string.Join(' ', damage)}"
             : $"The archive '{archive.Location}' begins at {ArchiveTime.Text(bases.Min(each => each.TakenAt))}.");
     }
@@ -127,6 +139,22 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
     private InvalidDataException Refusal(string obstacle, RestoreChoice whole) => new(
         $"The archive '{archive.Location}' cannot restore that time. {obstacle} "
         + $"The latest whole point before it is {ArchiveTime.Text(whole.Manifest.TakenAt)}.");
+
+    private IEnumerable<string> ClockWarnings(List<BaseName> bases, ulong last, LogTime? time)
+    {
+        try
+        {
+            return time is not { } asked ? [] : archive.ReadPointAsync(last).GetAwaiter().GetResult().GapsAmong(bases)
+                .Where(gap => gap.Repeats(asked))
+                .Select(gap => $"The clock was set back from {ArchiveTime.Text(gap.From)} to {ArchiveTime.Text(gap.Until)}, so that time may "
+                    + "have come twice. Check that the data is of the time that you mean.");
+        }
+        catch (InvalidDataException)
+        {
+            // The last point is damaged, and this restore does not need it.
+            return [];
+        }
+    }
 
     /// <summary>Null if the base is damaged, which is added to <paramref name="damage"/>.</summary>
     private BackupManifest? TryCheck(BaseName start, List<string> damage)

@@ -32,7 +32,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
 
     private ArchiveObjects Target => new(_target, _closing.Token);
 
-    private ArchiveReader Reader => new(new ArchiveObjects(_source, _closing.Token));
+    private ArchiveReader Reader => new(new ArchiveObjects(_source, _closing.Token) { ReadRetries = ArchiveObjects.PatientRetries });
 
     private RestorePlan Plan
     {

@@ -21,6 +21,7 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
 
     private MonotonicTime? _startedAt;
+    private MonotonicTime? _advancedAt;
     private bool _isReported;
     private LogTime _reportedGap;
 
@@ -29,10 +30,19 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     /// <summary>Whether this node is to write the archive: it leads the config group, or the first group if there is none.</summary>
     public bool IsResponsible => !node.IsStopping && node.Replicas.Find(LeadingGroup)?.Leading is not null;
 
-    /// <summary>Of the last restore point; the time since the node started if it knows none.</summary>
-    public TimeSpan Age => Status.Restorable == default
-        ? node.Loop.Now.Since(_startedAt ?? node.Loop.Now)
-        : TimeSpan.FromTicks(Math.Max(0, ArchiveTime.Between(Status.Restorable, node.Clock.WallTime).Ticks));
+    /// <summary>Of the last restore point; the time since the node started if it knows none. A wrong clock cannot keep it from growing.</summary>
+    public TimeSpan Age
+    {
+        get
+        {
+            TimeSpan sinceNews = node.Loop.Now.Since(_advancedAt ?? _startedAt ?? node.Loop.Now);
+            TimeSpan byClock = Status.Restorable == default ? TimeSpan.Zero : ArchiveTime.Between(Status.Restorable, node.Clock.WallTime);
+            return byClock > sinceNews ? byClock : sinceNews;
+        }
+    }
+
+    /// <summary>Why this node could not go on with the archive if it became the leader; null if it could.</summary>
+    public string? OwnTrouble { get; set; }
 
     /// <summary>All nodes word it alike, so that a cluster's health names it once.</summary>
     public IEnumerable<NodeProblem> Problems =>
@@ -70,6 +80,7 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
 
         // An archiver that has just taken over knows nothing while the store fails.
         ArchiveStatus heard = notice.Archive ?? Status;
+        _advancedAt = heard.Restorable != default && heard.Restorable != Status.Restorable ? node.Loop.Now : _advancedAt;
         Status = heard.Restorable == default && heard.Trouble.Length > 0 ? heard with { Restorable = Status.Restorable } : heard;
         Report();
     }
@@ -84,7 +95,7 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     {
         if (!Status.NeedsAttention && Age <= Tolerance + node.Options.Archive.Interval)
         {
-            return null;
+            return OwnTrouble is null ? null : $"{node.Id} could not take it over: {OwnTrouble.TrimEnd('.')}";
         }
 
         string last = Status.Restorable == default ? "there is no restore point yet"

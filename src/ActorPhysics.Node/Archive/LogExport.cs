@@ -90,7 +90,7 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
 
         if (!replica.Engine.Log.Holds(First))
         {
-            Refuse("has trimmed entries that the archive lacks");
+            Refuse("has trimmed entries that the archive lacks", isLocal: true);
             return null;
         }
 
@@ -110,7 +110,7 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
         }
         else
         {
-            Refuse($"cannot read its log: {fault.Message}");
+            Refuse($"cannot read its log: {fault.Message}", isLocal: true);
         }
     }
 
@@ -169,5 +169,6 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
         }
     }
 
-    private void Refuse(string obstacle) => asker.Answer(new ArchivedLog { Group = after.Group.Value, Obstacle = obstacle }.ToByteArray());
+    private void Refuse(string obstacle, bool isLocal = false) =>
+        asker.Answer(new ArchivedLog { Group = after.Group.Value, Obstacle = obstacle, IsLocalObstacle = isLocal }.ToByteArray());
 }

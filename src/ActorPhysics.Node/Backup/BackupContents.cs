@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;

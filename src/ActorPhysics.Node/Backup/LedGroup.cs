@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Archive;
@@ -67,5 +68,6 @@ internal sealed class LedGroup(ReplicaActor replica)
             EntryHash = _entryHash,
             Digest = _progress.Digest.Value,
             Lineage = Replica.Engine.Stepper.LineageId,
+            Build = Replica.Engine.State.Definition.IsBuiltIn ? 0 : StateContent.Of(Replica.Engine.State.Machine).Build,
         };
 }

@@ -58,6 +58,17 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces, bool positio
     {
         (_waiting, Stage) = (asker, CutStage.Confirming);
 
+        if (positionsOnly)
+        {
+            // A leader that has appended nothing since its capture was still there at the cut. The read only has to show that it led then.
+            foreach (Captured moved in _captured.Values.Where(each => each.Group.Replica.Boundaries.Appended != each.At.Index).ToArray())
+            {
+                _captured.Remove(moved.Group.Replica.Group);
+            }
+
+            ResumeAll();
+        }
+
         // Busy groups go first, so that their pause is short however many idle ones there are.
         _unconfirmed = new Queue<Captured>(_captured.Values.OrderBy(captured => captured.Group.Replica.IsQuiescent));
         ConfirmNext();
@@ -104,8 +115,8 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces, bool positio
         bool isDraining = false;
         foreach (ReplicaActor replica in _paused.Values.Where(replica => replica.Role == LineRole.Leader && !_captured.ContainsKey(replica.Group)))
         {
-            LogIndex applied = replica.Progress.Applied.Index;
-            if (applied == replica.Boundaries.Appended)
+            Coordinate applied = replica.Progress.Applied;
+            if (applied.Index == replica.Boundaries.Appended)
             {
                 int chunkBytes = Math.Min(MaxChunkBytes, node.Options.Transport.MaxFrameBytes / 2);
                 StateExport? export = positionsOnly ? null : new StateExport(replica, node.Ports, chunkBytes);
@@ -146,7 +157,8 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces, bool positio
     {
         // A read has a proof exactly when it was served, whatever the machine made of the query.
         ReplicaActor replica = captured.Group.Replica;
-        if (answer.Proof.IsEmpty || answer.Frontier.Index != captured.Index)
+        bool isUnchanged = positionsOnly ? answer.Frontier.LeaderEpoch == captured.At.LeaderEpoch : answer.Frontier.Index == captured.At.Index;
+        if (answer.Proof.IsEmpty || !isUnchanged)
         {
             _captured.Remove(replica.Group);
             captured.Export?.Dispose();
@@ -181,5 +193,5 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces, bool positio
         _paused.Clear();
     }
 
-    private sealed record Captured(LedGroup Group, LogIndex Index, StateExport? Export);
+    private sealed record Captured(LedGroup Group, Coordinate At, StateExport? Export);
 }

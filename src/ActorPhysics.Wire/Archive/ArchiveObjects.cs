@@ -8,7 +8,13 @@ namespace ActorPhysics.Wire.Archive;
 /// </summary>
 internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken cancellation)
 {
+    /// <summary>For a restore, which reads thousands of objects and would start over after one failure.</summary>
+    public static IReadOnlyList<TimeSpan> PatientRetries { get; } = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(15)];
+
     public string Location => store.Location;
+
+    /// <summary>The waits before each further attempt at a read that fails.</summary>
+    public IReadOnlyList<TimeSpan> ReadRetries { get; init; } = [];
 
     /// <inheritdoc cref="IArchiveStore.TryCreateAsync"/>
     public Task<bool> TryCreateAsync(string name, ReadOnlySpan<byte> content) =>
@@ -23,7 +29,7 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
 
     /// <returns>Null if there is no such object.</returns>
     public async Task<byte[]?> FindAsync(string name) =>
-        await store.ReadAsync(name, cancellation).ConfigureAwait(false) is { } stored ? ArchiveEnvelope.Open(name, stored) : null;
+        await ReadStoredAsync(name).ConfigureAwait(false) is { } stored ? ArchiveEnvelope.Open(name, stored) : null;
 
     public async Task<byte[]> ReadAsync(string name) =>
         await FindAsync(name).ConfigureAwait(false) ?? throw new InvalidDataException($"The object '{name}' is missing.");
@@ -41,25 +47,47 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     public async Task<List<BaseName>> ListBasesAsync() =>
         [.. (await ListAsync(ArchiveNames.Bases).ConfigureAwait(false)).Select(BaseName.Parse).OfType<BaseName>()];
 
-    /// <summary>The highest number of a point; that of the newest base if no point is left, and 0 in an empty archive.</summary>
-    public async Task<ulong> FindLastPointAsync(IReadOnlyList<BaseName> bases)
+    /// <summary>The numbers of the points after the newest base, in order; those of all points if there is no base.</summary>
+    public async Task<List<ulong>> ListLastPointsAsync(IReadOnlyList<BaseName> bases)
     {
         if (bases is not [.., BaseName newest])
         {
-            return await HighestInAsync(ArchiveNames.Points).ConfigureAwait(false) ?? 0;
+            return await NumbersInAsync(ArchiveNames.Points).ConfigureAwait(false);
         }
 
-        ulong last = Math.Max(newest.After, await HighestInAsync(ArchiveNames.PointFolder(newest.After)).ConfigureAwait(false) ?? 0);
-        while (await HighestInAsync(ArchiveNames.PointFolder(last + ArchiveNames.PointsPerFolder)).ConfigureAwait(false) is { } higher
-            && higher > last)
+        List<ulong> numbers = await NumbersInAsync(ArchiveNames.PointFolder(newest.After)).ConfigureAwait(false);
+        for (ulong next = newest.After + ArchiveNames.PointsPerFolder;
+            await NumbersInAsync(ArchiveNames.PointFolder(next)).ConfigureAwait(false) is [_, ..] more;
+            next += ArchiveNames.PointsPerFolder)
         {
-            last = higher;
+            numbers.AddRange(more);
         }
 
-        return last;
+        return numbers.FindAll(number => number > newest.After);
     }
+
+    public async Task<bool> HasPointAsync(ulong number) =>
+        await store.ReadAsync(ArchiveNames.Point(number), cancellation).ConfigureAwait(false) is not null;
 
     public Task DeleteAsync(string name) => store.DeleteAsync(name, cancellation);
 
-    private async Task<ulong?> HighestInAsync(string folder) => (await ListAsync(folder).ConfigureAwait(false)).Max(ArchiveNames.PointOf);
+    private async Task<List<ulong>> NumbersInAsync(string folder) =>
+        [.. (await ListAsync(folder).ConfigureAwait(false)).Select(ArchiveNames.PointOf).OfType<ulong>()];
+
+    private async Task<byte[]?> ReadStoredAsync(string name)
+    {
+        foreach (TimeSpan delay in ReadRetries)
+        {
+            try
+            {
+                return await store.ReadAsync(name, cancellation).ConfigureAwait(false);
+            }
+            catch (IOException)
+            {
+                await Task.Delay(delay, cancellation).ConfigureAwait(false);
+            }
+        }
+
+        return await store.ReadAsync(name, cancellation).ConfigureAwait(false);
+    }
 }

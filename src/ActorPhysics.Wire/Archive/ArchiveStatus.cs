@@ -23,6 +23,9 @@ internal sealed record ArchiveGap(LogTime From, LogTime Until, string Reason)
 {
     public bool IsOpen => Until == default;
 
+    /// <summary>Whether the archiver's clock was set back, so that the time was passed twice.</summary>
+    public bool Repeats(LogTime time) => !IsOpen && Until <= time && time <= From;
+
     public static ArchiveGap FromMessage(Protos.ArchiveGap gap) => new(new LogTime(gap.FromMs), new LogTime(gap.UntilMs), gap.Reason);
 
     public Protos.ArchiveGap ToMessage() => new() { FromMs = From.UnixMilliseconds, UntilMs = Until.UnixMilliseconds, Reason = Reason };

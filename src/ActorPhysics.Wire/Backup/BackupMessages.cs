@@ -89,6 +89,8 @@ internal sealed record BackupGroup(
 
     public ulong Lineage { get; init; }
 
+    public ulong Build { get; init; }
+
     public bool HasLog => Index != LogIndex.Zero;
 
     public LogMark Mark => new(Id, Incarnation, Index, EntryHash);
@@ -156,6 +158,7 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
             EntryHash = group.EntryHash,
             Digest = group.Digest,
             Lineage = group.Lineage,
+            Build = group.Build,
         };
 
     private static Protos.BackupManifest.Types.Group ToMessage(BackupGroup group) => new()
@@ -170,6 +173,7 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         EntryHash = group.EntryHash,
         Digest = group.Digest,
         Lineage = group.Lineage,
+        Build = group.Build,
     };
 }
 

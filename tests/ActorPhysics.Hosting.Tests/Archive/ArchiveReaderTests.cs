@@ -99,6 +99,31 @@ public sealed class ArchiveReaderTests : IDisposable
     }
 
     [Fact]
+    public async Task A_clock_that_was_set_back_hides_no_earlier_time_and_a_time_that_came_twice_is_named()
+    {
+        await PointAsync(1000);
+        await BaseAsync(1001);
+        await PointAsync(1010);
+        ArchiveTail tail = await ArchiveTail.ReadAsync(Objects);
+        RestorePoint back = tail.Next(ManifestAt(5), new ArchivedBytes(), obstacle: null, trouble: null);
+        await Objects.TryCreateAsync(ArchiveNames.Point(++_points), back.ToMessage().ToByteArray());
+        await BaseAsync(6);
+
+        RestoreChoice earlier = Find(1010);
+        Assert.Equal((At(1010), At(6)), (earlier.Manifest.TakenAt, Find(null).Manifest.TakenAt));
+        Assert.Contains("The clock was set back", Assert.Single(earlier.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_clock_that_jumps_a_year_ahead_costs_a_busy_archive_one_base_interval()
+    {
+        BaseName[] hourly = [.. Enumerable.Range(1, 7 * 24).Select(hour => new BaseName((ulong)hour, At(hour * 3600)))];
+        var policy = new ArchivePolicy(TimeSpan.FromSeconds(4), BaseInterval: TimeSpan.FromDays(1), Retention: TimeSpan.FromDays(7));
+
+        Assert.Equal(23, ArchiveRetention.CountExpired(hourly, At(400 * 24 * 3600), policy));
+    }
+
+    [Fact]
     public async Task The_last_point_is_found_across_folders()
     {
         _points = ArchiveNames.PointsPerFolder - 2;
@@ -121,7 +146,7 @@ public sealed class ArchiveReaderTests : IDisposable
         await PointAsync(53);
         await BaseAsync(54);
 
-        var policy = new ArchivePolicy(TimeSpan.FromSeconds(1), BaseInterval: TimeSpan.FromSeconds(10), Retention: TimeSpan.FromSeconds(20));
+        var policy = new ArchivePolicy(TimeSpan.FromSeconds(1), BaseInterval: TimeSpan.FromSeconds(17), Retention: TimeSpan.FromSeconds(20));
         await ArchiveRetention.PruneAsync(Objects, At(now), policy);
 
         Assert.Equal((At(earliest), At(40)), (Find(earliest).Manifest.TakenAt, Find(41).Manifest.TakenAt));

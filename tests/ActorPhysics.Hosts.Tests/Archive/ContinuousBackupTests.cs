@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
@@ -152,18 +153,64 @@ public sealed class ContinuousBackupTests : IDisposable
         {
             await old.UntilArchivedAsync();
             Assert.Equal(7, await SumAsync(old, 7));
+
+            // This entry carries the digest of the one before.
+            await SumAsync(old, 0);
             await old.UntilArchivedAsync();
         }
 
         await using HostCluster changed =
             ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive, nodes: 1, SumGroup, new Build { Factor = 2 }.AddTo);
         var refusal = await Assert.ThrowsAsync<NodeStartException>(changed.StartAsync);
-        Assert.Contains("state machine 'sum' gives other results", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("'sum' cannot replay the archived commands: this build gives other results", refusal.Message, StringComparison.Ordinal);
 
         await using HostCluster same =
             ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive + "-again", nodes: 1, SumGroup, new Build().AddTo);
         await same.StartAsync();
         Assert.Equal(8, await SumAsync(same, 1));
+    }
+
+    [Fact]
+    public async Task A_new_build_of_a_state_machine_gets_a_base_and_so_does_an_archive_that_has_lost_a_point()
+    {
+        Build build = new();
+        await using HostCluster cluster = ArchivedCluster.New(Host.Standalone, Archive, nodes: 1, SumGroup, machines => build.AddTo(machines));
+        await cluster.StartAsync();
+        await cluster.UntilArchivedAsync();
+        await SumAsync(cluster, 7);
+        await cluster.StopAsync(1);
+
+        // It has a class of its own, and other results. The final snapshot makes that safe for the replica.
+        build = new Build { IsVersioned = true, Factor = 2 };
+        await cluster.StartAsync(1);
+        await HostCluster.UntilAsync(() => Task.FromResult(Bases().Length == 2));
+        foreach (long number in (long[])[1, 2, 3])
+        {
+            await SumAsync(cluster, number);
+            await cluster.UntilArchivedAsync();
+        }
+
+        await cluster.StopAsync(1);
+        File.Delete(Directory.GetFiles(Path.Combine(Archive, "points", "000000")).Order(StringComparer.Ordinal).SkipLast(1).Last());
+        await cluster.StartAsync(1);
+        await cluster.UntilArchivedAsync();
+        Assert.Equal(3, Bases().Length);
+
+        await using HostCluster restored = ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive, nodes: 1, SumGroup, build.AddTo);
+        await restored.StartAsync();
+        Assert.Equal(19, await SumAsync(restored, 0));
+
+        string[] Bases() => Directory.GetFiles(Path.Combine(Archive, "bases"));
+    }
+
+    [Fact]
+    public async Task A_folder_that_the_nodes_do_not_share_is_reported_before_the_leader_changes()
+    {
+        await using HostCluster cluster = ArchivedCluster.New(Host.Standalone, Archive);
+        cluster.Overrides = node => $"actorphysics.archive.address = {JsonSerializer.Serialize($"{Archive}-{node}")}";
+        await cluster.StartAsync();
+
+        await HostCluster.UntilAsync(async () => (await cluster.RunAsync("health")).Output.Contains("must be shared", StringComparison.Ordinal));
     }
 
     private static Task<long[]> AddToAllAsync(HostCluster cluster, long cents) =>

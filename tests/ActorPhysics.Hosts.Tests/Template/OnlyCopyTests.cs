@@ -38,7 +38,9 @@ public sealed class OnlyCopyTests : IAsyncLifetime
     public async Task Transfers_outlast_growth_a_lost_disk_a_faulty_build_and_the_loss_of_all_nodes()
     {
         string[] settings = ["--Physics:Founders", "1", "--Physics:Archive", Archive];
-        Service.StartOnEmptyDisk(1, settings);
+
+        // The manifests list three nodes, for which a first start would wait.
+        Service.StartOnEmptyDisk(1, [.. settings, "--Physics:NeedsAllFounders", "false"]);
         await DepositAsync("source", Funds);
         await DepositAsync("saver-a", Savings);
         await DepositAsync("saver-b", Savings);

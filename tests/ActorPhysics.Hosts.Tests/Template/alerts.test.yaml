@@ -128,13 +128,13 @@ tests:
         eval_time: 28h10m
         exp_samples:
           - { labels: '{alertname="ActorPhysicsBackupOld"}', value: 1 }
-  - name: Continuous backup replaces the nightly one, and counts as behind when no node knows a recent point
+  - name: Continuous backup replaces the nightly one, and a node that keeps restarting does not hide its age
     interval: 1m
     input_series:
       - { series: 'up{job="actorphysics"}', values: 1x100 }
       - { series: 'actorphysics_health{job="actorphysics"}', values: 0x100 }
       - { series: 'actorphysics_archive_age_seconds{job="actorphysics", instance="1"}', values: 3x80 60+60x19 }
-      - { series: 'actorphysics_archive_age_seconds{job="actorphysics", instance="2"}', values: 0+60x100 }
+      - { series: 'actorphysics_archive_age_seconds{job="actorphysics", instance="2"}', values: 3x100 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m

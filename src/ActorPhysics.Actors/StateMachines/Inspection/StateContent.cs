@@ -46,6 +46,9 @@ internal sealed class StateContent
         ]);
     }
 
+    /// <summary>Changes with the assemblies of the machine and its fields; 0 for a built-in machine.</summary>
+    public ulong Build => _build;
+
     public static StateContent Of(IReplicatedStateMachine machine) => ByType.GetOrAdd(MachineLayout.InstanceOf(machine).GetType(), _ => new StateContent(machine));
 
     /// <returns>Null if equal states may be captured differently.</returns>

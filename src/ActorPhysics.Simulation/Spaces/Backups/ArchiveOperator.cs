@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client.Archive;
@@ -133,7 +134,7 @@ internal sealed class ArchiveOperator(SpaceRun run, SeededRandom random) : IWorl
         return new TakenBackup(WorldTimeOf(found), WorldTimeOf(found) + TimeSpan.FromMilliseconds(1), file.ToArray());
     }
 
-    /// <summary>A replay throws unless it ends with the digest that the group's leader had.</summary>
+    /// <summary>All nodes compute the same results here, so a replay must end with the digest that the group's leader had.</summary>
     private void Replay(TakenBackup backup)
     {
         using var file = new MemoryStream(backup.File);
@@ -141,13 +142,15 @@ internal sealed class ArchiveOperator(SpaceRun run, SeededRandom random) : IWorl
         {
             using var section = new MemoryStream();
             reader.CopySection(section);
-            if (group.HasLog && ((IClusterRun)run).Machines.TryGet(BackupState.PeekMachine(section) ?? "", out StateMachineDefinition? machine))
+            if (!group.HasLog)
             {
-                BackupState.Restore(machine, section);
+                return;
             }
-            else if (group.HasLog)
+
+            if (!((IClusterRun)run).Machines.TryGet(BackupState.PeekMachine(section) ?? "", out StateMachineDefinition? machine)
+                || BackupState.Restore(machine, section).Digest.Value != group.Digest)
             {
-                throw new InvalidDataException($"{backup} has no state of group {group.Id}");
+                throw new InvalidDataException($"{backup} has another state of group {group.Id} than its leader had");
             }
         });
     }

@@ -88,7 +88,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "A certificate of {{ $labels.instance }} expires within a week. Renew it." }
       - alert: ActorPhysicsArchiveBehind
-        expr: min by (job) (actorphysics_archive_age_seconds) > 120
+        expr: max by (job) (actorphysics_archive_age_seconds) > 120
         for: 3m
         labels: { severity: critical }
         annotations: { summary: "The last restore point of {{ $labels.job }} is {{ $value }} s old. Run actorphysics health." }

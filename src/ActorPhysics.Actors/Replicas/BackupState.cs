@@ -1,33 +1,35 @@
 using System.Buffers.Binary;
-using ActorPhysics.Actors.StateMachines.Results;
+using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.Replicas.Results;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Commands;
 using Google.Protobuf;
 using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
 
-namespace ActorPhysics.Actors.StateMachines;
+namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>
 /// Reads a group's section of a backup. That is a state, or, if it comes from an archive, a state and the entries to apply to it:
-/// <code>replay := "APREPLAY"  u64 incarnation  u64 last index  u64 digest after it  state  (u32 length  ArchivedLog)*</code>
+/// <code>replay := "APREPLAY"  u64 incarnation  u64 last index  state  (u32 length  ArchivedLog)*</code>
 /// </summary>
 internal static class BackupState
 {
-    private const int HeaderBytes = 32;
+    private const int HeaderBytes = 24;
 
     private static ReadOnlySpan<byte> Magic => "APREPLAY"u8;
 
-    /// <summary>The start of a section whose entries lead to the position and the digest of <paramref name="end"/>.</summary>
+    /// <summary>The start of a section whose entries lead to the position of <paramref name="end"/>.</summary>
     public static byte[] ReplayHeader(BackupGroup end)
     {
         byte[] header = new byte[HeaderBytes];
         Magic.CopyTo(header);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(8), end.Incarnation.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(16), end.Index.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(24), end.Digest);
         return header;
     }
 
@@ -41,8 +43,9 @@ internal static class BackupState
     }
 
     /// <param name="section">It must be able to seek.</param>
-    /// <exception cref="InvalidDataException">The section is damaged, or this build does not arrive at the state that the cluster had.</exception>
-    public static ReplicatedState Restore(StateMachineDefinition definition, Stream section)
+    /// <param name="rules">How a replica checks this machine's results against the log; null if it does not.</param>
+    /// <exception cref="InvalidDataException">The section is damaged, or this build gives other results than the cluster did.</exception>
+    public static ReplicatedState Restore(StateMachineDefinition definition, Stream section, ResultCheckSettings? rules = null)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];
         section.Position = 0;
@@ -56,15 +59,10 @@ internal static class BackupState
         try
         {
             state.Incarnation = new GroupIncarnation(BinaryPrimitives.ReadUInt64LittleEndian(header[8..]));
-            Replay(state, section);
-            if (state.Applied.Index.Value != BinaryPrimitives.ReadUInt64LittleEndian(header[16..]))
-            {
-                throw new InvalidDataException($"The archived entries end early, at {state.Applied.Index.Value}.");
-            }
-
-            return state.Digest.Value == BinaryPrimitives.ReadUInt64LittleEndian(header[24..])
+            Replay(state, section, rules);
+            return state.Applied.Index.Value == BinaryPrimitives.ReadUInt64LittleEndian(header[16..])
                 ? state
-                : throw OtherBuild(definition, "gives other results than the cluster did");
+                : throw new InvalidDataException($"The archived entries end early, at {state.Applied.Index.Value}.");
         }
         catch
         {
@@ -76,19 +74,21 @@ internal static class BackupState
     private static bool IsReplay(ReadOnlySpan<byte> start) => start.Length >= HeaderBytes && start.StartsWith(Magic);
 
     private static InvalidDataException OtherBuild(StateMachineDefinition definition, string problem) => new(
-        $"On the archived commands, state machine '{definition.Name}' {problem}. Restore with the build that ran at that time, "
+        $"State machine '{definition.Name}' cannot replay the archived commands: {problem}. Restore with the build that ran at that time, "
         + "or to the time of a base, which 'actorphysics archive' lists.");
 
-    private static void Replay(ReplicatedState state, Stream logs)
+    private static void Replay(ReplicatedState state, Stream logs, ResultCheckSettings? rules)
     {
         using var results = new AppliedBatch();
-        ResultDigester digester = state.NewDigester();
+
+        // An order to quarantine or to accept breaks the archive's log, so the entries have none.
+        ResultCheck? check = rules is null ? null : new ResultCheck(ReplicaId.None, rules, new QuarantineIndex(new HistoryLog(default)));
         while (ReadLog(logs) is { } log)
         {
             // The first points after a base begin before its cut.
             foreach (ArchivedLog.Types.Entry entry in log.Entries.Where(entry => entry.Index > state.Applied.Index.Value))
             {
-                Apply(state, entry, results, digester);
+                Apply(state, entry, results, check);
             }
         }
     }
@@ -114,7 +114,7 @@ internal static class BackupState
         }
     }
 
-    private static void Apply(ReplicatedState state, ArchivedLog.Types.Entry entry, AppliedBatch results, ResultDigester digester)
+    private static void Apply(ReplicatedState state, ArchivedLog.Types.Entry entry, AppliedBatch results, ResultCheck? check)
     {
         var at = new Coordinate(
             state.Applied.Group, new ConfigEpoch(entry.ConfigEpoch), new LeaderEpoch(entry.LeaderEpoch), new LogIndex(entry.Index));
@@ -126,14 +126,20 @@ internal static class BackupState
                 return;
             }
 
-            // As on a replica, transactions record the digests of their results only in entries that carry digests.
-            bool hasDigests = LoggedDigests.TryFind(entry.Commands.Span, out _);
-            digester.Begin(isAccepted: true);
-            state.ApplyExcept(at, new LogTime(entry.TimeMs), entry.Commands.Span, quarantined: [], results, hasDigests ? digester : null);
+            CommandBatchReader.TryCount(entry.Commands.Span, out int count, out _);
+            var batch = new CommandEntry(at.Position, entry.Commands.Memory, count, new LogTime(entry.TimeMs));
+            if (check is null)
+            {
+                state.ApplyCommands(at, batch.Time, batch.Commands.Span, results);
+            }
+            else if (check.Apply(state, at, batch, results) is { } difference)
+            {
+                throw OtherBuild(state.Definition, difference.Description);
+            }
         }
         catch (InvariantViolationException fault)
         {
-            throw OtherBuild(state.Definition, $"fails at entry {entry.Index} ({fault.Message.Split('\n')[0].TrimEnd('.')})");
+            throw OtherBuild(state.Definition, $"it fails at entry {entry.Index} ({fault.Message.Split('\n')[0].TrimEnd('.')})");
         }
     }
 }
