@@ -62,7 +62,7 @@ internal sealed class ArchiveHost : IAsyncDisposable
         {
             ArchiveTail tail = await ArchiveTail.ReadAsync(new ArchiveObjects(_store, _stopping.Token)).ConfigureAwait(false);
             return ArchiveTime.Between(tail.Restorable, heard) <= ArchiveTime.MaxDistance ? null
-                : $"it does not find the leader's restore points in '{_store.Location}'. All nodes need the same archive, and a folder must be shared";
+                : $"it does not find the leader's restore points in '{_store.Location}'. The archive must be shared by all nodes";
         }
         catch (IOException fault)
         {
