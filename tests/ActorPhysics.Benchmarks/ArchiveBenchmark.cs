@@ -148,7 +148,7 @@ internal sealed class ArchiveBenchmark : IDisposable
     private string PathOf(string name) => Path.Combine(_folder.FullName, name);
 
     private long BytesIn(string archive) =>
-        new DirectoryInfo(PathOf(archive)).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
+        Directory.CreateDirectory(PathOf(archive)).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
 
     private sealed record Annotate(bool HasProfile);
 
