@@ -15,9 +15,8 @@ namespace ActorPhysics.Benchmarks;
 internal sealed class ArchiveBenchmark : IDisposable
 {
     private const int Clients = 64;
-    private const int Accounts = 10_000;
-    private const int WarmUpRounds = 2;
-    private const int Rounds = 9;
+    private const int Accounts = 4000;
+    private const int Rounds = 6;
 
     // Continuous backup promises to have a write by then.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
@@ -25,27 +24,27 @@ internal sealed class ArchiveBenchmark : IDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-benchmark-");
 
-    /// <summary>Two clusters of three nodes take turns. Each call changes 200 bytes of a state of 2 KB. Two rounds warm up.</summary>
-    public async Task CompareAsync(TimeSpan turn)
+    /// <summary>
+    /// Each turn has a new cluster of three nodes, because the rate falls as a store ages. Each call changes 200 bytes of a state of 2 KB.
+    /// </summary>
+    public async Task CompareAsync(TimeSpan duration)
     {
-        await using TestCluster plain = await StartClusterAsync("null");
-        await using TestCluster archived = await StartClusterAsync(JsonSerializer.Serialize(PathOf("archive")));
-        Console.WriteLine("| round | calls/s without | with | ratio | 99.9% within, ms, without | with | archived bytes a call |");
+        await MeasureAsync(archive: "warm-up", duration);
+        Console.WriteLine("| calls/s without | with | µs of CPU a call, without | with | 99.9% within, ms, without | with | archived bytes a call |");
         List<double> ratios = [];
-        for (int round = 0; round <= Rounds; round++)
+        for (int round = 0; round < Rounds; round++)
         {
-            // The rate falls as the stores grow, so the order alternates.
-            long before = BytesIn("archive");
-            (int Calls, double SlowMs) first = await LoadAsync(round % 2 == 0 ? plain : archived, turn);
-            (int Calls, double SlowMs) second = await LoadAsync(round % 2 == 0 ? archived : plain, turn);
-            ((int Calls, double SlowMs) without, (int Calls, double SlowMs) with) = round % 2 == 0 ? (first, second) : (second, first);
-            ratios.Add((double)with.Calls / without.Calls);
+            bool isFirst = round % 2 == 0;
+            Turn first = await MeasureAsync(isFirst ? $"archive-{round}" : null, duration);
+            Turn second = await MeasureAsync(isFirst ? null : $"archive-{round}", duration);
+            (Turn with, Turn without) = isFirst ? (first, second) : (second, first);
+            ratios.Add(with.Rate / without.Rate);
             Console.WriteLine(
-                $"| {round} | {without.Calls / turn.TotalSeconds:F0} | {with.Calls / turn.TotalSeconds:F0} | {ratios[^1]:F2} "
-                + $"| {without.SlowMs:F0} | {with.SlowMs:F0} | {(BytesIn("archive") - before) / with.Calls} |");
+                $"| {without.Rate:F0} | {with.Rate:F0} | {without.CpuUs:F0} | {with.CpuUs:F0} | {without.SlowMs:F0} | {with.SlowMs:F0} "
+                + $"| {with.ArchivedBytes} |");
         }
 
-        Console.WriteLine($"geometric mean of the ratios: {Math.Exp(ratios.Skip(WarmUpRounds).Average(Math.Log)):F2}");
+        Console.WriteLine($"geometric mean of the rates' ratios: {Math.Exp(ratios.Average(Math.Log)):F2}");
     }
 
     /// <summary>Restores one node twice: by replaying the calls that made the entities, and then from the base of that restored node.</summary>
@@ -110,10 +109,10 @@ internal sealed class ArchiveBenchmark : IDisposable
             """,
     });
 
-    /// <summary>It waits afterwards, so that the archive's work does not fall into the other cluster's turn.</summary>
-    private static async Task<(int Calls, double SlowMs)> LoadAsync(TestCluster cluster, TimeSpan duration)
+    private static async Task<ConcurrentBag<double>> LoadAsync(TestCluster cluster, TimeSpan duration)
     {
         EntityClient[] entities = [.. cluster.Running.Select(node => cluster[node].GetActorPhysics().Entities.WithTimeout(Patience))];
+        await entities[0].Get<Account>("0").AskAsync(new Annotate(HasProfile: true));
         ConcurrentBag<double> latencies = [];
         var elapsed = Stopwatch.StartNew();
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
@@ -123,8 +122,22 @@ internal sealed class ArchiveBenchmark : IDisposable
                 await entities[client % entities.Length].Get<Account>($"{Random.Shared.Next(Accounts)}").AskAsync(new Annotate(HasProfile: true));
             }
         }));
-        await Task.Delay(Settling / 2);
-        return (latencies.Count, latencies.OrderDescending().ElementAt(latencies.Count / 1000));
+        return latencies;
+    }
+
+    /// <summary>The load begins before the measurement, so that the archive has work during all of it.</summary>
+    private async Task<Turn> MeasureAsync(string? archive, TimeSpan duration)
+    {
+        await using TestCluster cluster = await StartClusterAsync(archive is null ? "null" : JsonSerializer.Serialize(PathOf(archive)));
+        await LoadAsync(cluster, Settling / 2);
+        long stored = BytesIn(archive ?? "none");
+        TimeSpan cpu = Environment.CpuUsage.TotalTime;
+        ConcurrentBag<double> latencies = await LoadAsync(cluster, duration);
+        return new Turn(
+            latencies.Count / duration.TotalSeconds,
+            (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / latencies.Count,
+            latencies.OrderDescending().ElementAt(latencies.Count / 1000),
+            (BytesIn(archive ?? "none") - stored) / latencies.Count);
     }
 
     private async Task<IHost> StartNodeAsync(string name, string? restoreFrom)
@@ -149,6 +162,8 @@ internal sealed class ArchiveBenchmark : IDisposable
 
     private long BytesIn(string archive) =>
         Directory.CreateDirectory(PathOf(archive)).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
+
+    private sealed record Turn(double Rate, double CpuUs, double SlowMs, long ArchivedBytes);
 
     private sealed record Annotate(bool HasProfile);
 

@@ -3,7 +3,6 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
-using Google.Protobuf;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 
 namespace ActorPhysics.Client.Archive;
@@ -182,7 +181,7 @@ internal sealed class Archiver
         string? trouble = _status.Trouble is "" ? null : _status.Trouble;
         RestorePoint point = tail.Next(manifest, obstacle is null ? logs.Describe() : new(), obstacle, trouble);
         await runtime.Yield();
-        if (!await _archive.TryCreateAsync(ArchiveNames.Point(point.Number), point.ToMessage().ToByteArray()).ConfigureAwait(false))
+        if (!await _archive.TryCreateAsync(ArchiveNames.Point(point.Number), point.ToMessage()).ConfigureAwait(false))
         {
             _tail = null;
             throw new RequestTimedOutException("Another node has stored the next restore point.");
@@ -191,7 +190,7 @@ internal sealed class Archiver
         _pointStoredAt = Clock.GetTimestamp();
         _bases.OnPointStored(point);
         PointStored?.Invoke(point);
-        return tail with { Number = point.Number, Last = point };
+        return tail with { Number = point.Number, Last = point with { Logs = new() } };
     }
 
     /// <inheritdoc cref="LogCopier.CopyAsync(BackupManifest, BackupManifest)"/>

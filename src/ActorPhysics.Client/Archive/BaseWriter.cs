@@ -3,7 +3,6 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
-using Google.Protobuf;
 
 namespace ActorPhysics.Client.Archive;
 
@@ -118,6 +117,6 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         }
 
         var name = new BaseName(after, new LogTime((ulong)summary.TakenAt.ToUnixTimeMilliseconds()));
-        await archive.TryCreateAsync(name.ToString(), file.Describe().ToByteArray()).ConfigureAwait(false);
+        await archive.TryCreateAsync(name.ToString(), file.Describe()).ConfigureAwait(false);
     }
 }

@@ -11,6 +11,7 @@ namespace ActorPhysics.Client.Archive;
 /// <summary>Copies the committed entries between two restore points from the nodes.</summary>
 internal sealed class LogCopier(ActorPhysicsClient client, ClusterCut cut, Stream output, CancellationToken cancellation)
 {
+    private const int GroupsAtOnce = 8;
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
 
     /// <returns>Why some group's log cannot continue the earlier point, so that a new base is needed; null if all were copied.</returns>
@@ -18,17 +19,22 @@ internal sealed class LogCopier(ActorPhysicsClient client, ClusterCut cut, Strea
     public async Task<string?> CopyAsync(BackupManifest earlier, BackupManifest later)
     {
         Dictionary<GroupId, BackupGroup> known = earlier.Groups.ToDictionary(group => group.Id);
+        Queue<(LogMark After, LogIndex Through)> waiting = [];
         foreach (BackupGroup group in later.Groups.Where(group => group.HasLog))
         {
             BackupGroup? before = known.GetValueOrDefault(group.Id);
-            LogMark after = before?.Mark ?? new LogMark(group.Id, group.Incarnation, LogIndex.Zero, EntryHash: 0);
-            if ((ObstacleBetween(before, group) ?? await CopyAsync(after, group.Index).ConfigureAwait(false)) is { } obstacle)
+            if (ObstacleBetween(before, group) is { } obstacle)
             {
                 return $"group {group.Id.Value} {obstacle}";
             }
+
+            if (before?.Index != group.Index)
+            {
+                waiting.Enqueue((before?.Mark ?? new LogMark(group.Id, group.Incarnation, LogIndex.Zero, EntryHash: 0), group.Index));
+            }
         }
 
-        return null;
+        return await CopyAsync(waiting).ConfigureAwait(false);
     }
 
     private static string? ObstacleBetween(BackupGroup? before, BackupGroup now) => before switch
@@ -41,21 +47,31 @@ internal sealed class LogCopier(ActorPhysicsClient client, ClusterCut cut, Strea
         _ => null,
     };
 
-    private async Task<string?> CopyAsync(LogMark after, LogIndex through)
+    /// <summary>The groups' chunks alternate in the output. Each names its group, and those of one group are in order.</summary>
+    private async Task<string?> CopyAsync(Queue<(LogMark After, LogIndex Through)> waiting)
     {
         byte[] length = new byte[sizeof(int)];
-        while (after.Index < through)
+        while (waiting.Count > 0)
         {
-            (ArchivedLog log, ReadOnlyMemory<byte> encoded) = await ReadAsync(after, through).ConfigureAwait(false);
-            if (log.Obstacle.Length > 0)
+            (LogMark After, LogIndex Through)[] asked =
+                [.. Enumerable.Range(0, Math.Min(GroupsAtOnce, waiting.Count)).Select(_ => waiting.Dequeue())];
+            (ArchivedLog Log, ReadOnlyMemory<byte> Encoded)[] answers =
+                await Task.WhenAll(asked.Select(each => ReadAsync(each.After, each.Through))).ConfigureAwait(false);
+            foreach (((LogMark after, LogIndex through), (ArchivedLog log, ReadOnlyMemory<byte> encoded)) in asked.Zip(answers))
             {
-                return log.Obstacle;
-            }
+                if (log.Obstacle.Length > 0)
+                {
+                    return $"group {log.Group} {log.Obstacle}";
+                }
 
-            BinaryPrimitives.WriteInt32LittleEndian(length, encoded.Length);
-            await output.WriteAsync(length, cancellation).ConfigureAwait(false);
-            await output.WriteAsync(encoded, cancellation).ConfigureAwait(false);
-            after = after with { Index = new LogIndex(log.Entries[^1].Index), EntryHash = 0 };
+                BinaryPrimitives.WriteInt32LittleEndian(length, encoded.Length);
+                await output.WriteAsync(length, cancellation).ConfigureAwait(false);
+                await output.WriteAsync(encoded, cancellation).ConfigureAwait(false);
+                if (new LogIndex(log.Entries[^1].Index) is var last && last < through)
+                {
+                    waiting.Enqueue((after with { Index = last, EntryHash = 0 }, through));
+                }
+            }
         }
 
         return null;

@@ -1,5 +1,5 @@
-using System.Buffers;
 using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Buffers;
 using Google.Protobuf;
 
 namespace ActorPhysics.Client.Archive;
@@ -7,7 +7,7 @@ namespace ActorPhysics.Client.Archive;
 /// <summary>Stores what is written to it as numbered objects of one folder. Only the asynchronous writes work.</summary>
 internal sealed class PartWriter(ArchiveObjects archive, string folder, int partBytes, ClientRuntime runtime) : Stream
 {
-    private readonly ArrayBufferWriter<byte> _part = new();
+    private readonly PooledBuffer _part = new(maxBytes: partBytes);
     private uint _parts;
     private long _length;
 
@@ -26,10 +26,10 @@ internal sealed class PartWriter(ArchiveObjects archive, string folder, int part
         _length += buffer.Length;
         while (!buffer.IsEmpty)
         {
-            int taken = Math.Min(buffer.Length, partBytes - _part.WrittenCount);
+            int taken = Math.Min(buffer.Length, partBytes - _part.Count);
             _part.Write(buffer.Span[..taken]);
             buffer = buffer[taken..];
-            if (_part.WrittenCount == partBytes)
+            if (_part.Count == partBytes)
             {
                 await StorePartAsync().ConfigureAwait(false);
             }
@@ -37,11 +37,11 @@ internal sealed class PartWriter(ArchiveObjects archive, string folder, int part
     }
 
     /// <summary>Stores the rest as a short part.</summary>
-    public override Task FlushAsync(CancellationToken cancellationToken) => _part.WrittenCount > 0 ? StorePartAsync() : Task.CompletedTask;
+    public override Task FlushAsync(CancellationToken cancellationToken) => _part.Count > 0 ? StorePartAsync() : Task.CompletedTask;
 
-    /// <summary>Names the parts, and holds what has not been stored.</summary>
+    /// <summary>Names the parts, and holds what has not been stored. It is valid until this writer is disposed.</summary>
     public Wire.Protos.ArchivedBytes Describe() =>
-        new() { Folder = _parts > 0 ? folder : "", Parts = _parts, Tail = ByteString.CopyFrom(_part.WrittenSpan), Length = _length };
+        new() { Folder = _parts > 0 ? folder : "", Parts = _parts, Tail = UnsafeByteOperations.UnsafeWrap(_part.WrittenMemory), Length = _length };
 
     /// <summary>Deletes the parts of an upload that was given up. What remains after a failure goes with the retention.</summary>
     public async Task AbandonAsync()
@@ -69,6 +69,12 @@ internal sealed class PartWriter(ArchiveObjects archive, string folder, int part
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
+    protected override void Dispose(bool disposing)
+    {
+        _part.Dispose();
+        base.Dispose(disposing);
+    }
+
     private async Task StorePartAsync()
     {
         // Compression must not run on the thread that brought a node's answer.
@@ -77,6 +83,6 @@ internal sealed class PartWriter(ArchiveObjects archive, string folder, int part
         // The folder's name is random, so a part that exists comes from an earlier attempt of this very call.
         await archive.TryCreateAsync(ArchiveNames.Part(folder, _parts), _part.WrittenSpan).ConfigureAwait(false);
         _parts++;
-        _part.ResetWrittenCount();
+        _part.Clear();
     }
 }

@@ -17,12 +17,13 @@ namespace ActorPhysics.Hosting.Archive;
 /// <summary>Answers one request of the archiver for a group's committed entries. Any replica that has applied them can. Used on the loop.</summary>
 internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after, LogIndex through)
 {
-    private const int MaxChunkBytes = 256 * 1024;
+    // Larger arrays would cause full garbage collections on every node that they pass. Only a long log needs them, to save round trips.
+    private const int UsualChunkBytes = 64 * 1024;
+    private const int MaxChunkBytes = 512 * 1024;
+    private const int WantedChunks = 64;
     private const int MaxChunkEntries = 4096;
 
     private LogIndex First => after.Index.Next;
-
-    private int ChunkBytes => Math.Min(MaxChunkBytes, node.Options.Limits.MaxCommandBytes / 2);
 
     /// <summary>See <see cref="LogMark.EntryHash"/>.</summary>
     public static ulong HashAt(HistoryLog log, LogIndex index)
@@ -56,7 +57,7 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
         }
         else
         {
-            Send(group, log.Slice(First, MaxChunkEntries, ChunkBytes));
+            Send(group, log.Slice(First, MaxChunkEntries, ChunkBytesOf(log)));
         }
     }
 
@@ -75,6 +76,12 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
         }
 
         return encoded;
+    }
+
+    private int ChunkBytesOf(HistoryLog log)
+    {
+        long wanted = log.RetainedBytes / (long)log.End.DistanceFrom(log.Base.Index) * (long)through.DistanceFrom(after.Index);
+        return Math.Min(wanted / WantedChunks > UsualChunkBytes ? MaxChunkBytes : UsualChunkBytes, node.Options.Limits.MaxCommandBytes / 2);
     }
 
     /// <summary>Null, after an answer, unless the local replica has the first entry.</summary>
@@ -119,11 +126,12 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
         ReplicaActor replica = group.Actor!;
         LogIndex last = LogIndex.Min(through, replica.Boundaries.Applied);
         var answer = new ArchivedLog { Group = after.Group.Value };
+        int chunkBytes = ChunkBytesOf(replica.Engine.Log);
         long bytes = 0;
         foreach (LogEntry entry in entries.TakeWhile(entry => entry.Position.Index <= last))
         {
             bytes += entry.SizeBytes;
-            if (answer.Entries.Count > 0 && bytes > ChunkBytes)
+            if (answer.Entries.Count > 0 && bytes > chunkBytes)
             {
                 break;
             }

@@ -21,10 +21,12 @@ internal static class ArchiveEnvelope
 
     private static ReadOnlySpan<byte> Magic => "APARCHIV"u8;
 
-    public static ReadOnlyMemory<byte> Seal(string name, ReadOnlySpan<byte> content)
+    public static int MaxLengthOf(int contentBytes) => HeaderBytes + BrotliEncoder.GetMaxCompressedLength(contentBytes) + SHA256.HashSizeInBytes;
+
+    /// <param name="stored">Gets the object. See <see cref="MaxLengthOf"/>.</param>
+    /// <returns>The object's length.</returns>
+    public static int Seal(string name, ReadOnlySpan<byte> content, byte[] stored)
     {
-        byte[] stored =
-            GC.AllocateUninitializedArray<byte>(HeaderBytes + BrotliEncoder.GetMaxCompressedLength(content.Length) + SHA256.HashSizeInBytes);
         Magic.CopyTo(stored);
         BinaryPrimitives.WriteUInt32LittleEndian(stored.AsSpan(8), Version);
         BinaryPrimitives.WriteInt32LittleEndian(stored.AsSpan(12), content.Length);
@@ -35,7 +37,7 @@ internal static class ArchiveEnvelope
 
         int end = HeaderBytes + compressed;
         HashOf(name, stored.AsSpan(0, end)).CopyTo(stored, end);
-        return stored.AsMemory(0, end + SHA256.HashSizeInBytes);
+        return end + SHA256.HashSizeInBytes;
     }
 
     /// <exception cref="InvalidDataException">The object is damaged, or of a later release.</exception>

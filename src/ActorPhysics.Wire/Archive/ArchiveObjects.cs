@@ -1,3 +1,4 @@
+using System.Buffers;
 using Google.Protobuf;
 
 namespace ActorPhysics.Wire.Archive;
@@ -17,13 +18,27 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     public IReadOnlyList<TimeSpan> ReadRetries { get; init; } = [];
 
     /// <inheritdoc cref="IArchiveStore.TryCreateAsync"/>
-    public Task<bool> TryCreateAsync(string name, ReadOnlySpan<byte> content) =>
-        store.TryCreateAsync(name, ArchiveEnvelope.Seal(name, content), cancellation);
+    public Task<bool> TryCreateAsync(string name, ReadOnlySpan<byte> content)
+    {
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(ArchiveEnvelope.MaxLengthOf(content.Length));
+        return StoreAsync(name, buffer, ArchiveEnvelope.Seal(name, content, buffer));
+    }
+
+    /// <inheritdoc cref="IArchiveStore.TryCreateAsync"/>
+    public Task<bool> TryCreateAsync(string name, IMessage message)
+    {
+        int length = message.CalculateSize();
+        byte[] encoded = ArrayPool<byte>.Shared.Rent(length);
+        message.WriteTo(encoded.AsSpan(0, length));
+        Task<bool> created = TryCreateAsync(name, encoded.AsSpan(0, length));
+        ArrayPool<byte>.Shared.Return(encoded);
+        return created;
+    }
 
     /// <summary>Stores the message unless the name exists, and returns what has that name now.</summary>
     public async Task<T> CreateOrReadAsync<T>(string name, T message, MessageParser<T> parser)
         where T : IMessage<T> =>
-        await TryCreateAsync(name, message.ToByteArray()).ConfigureAwait(false)
+        await TryCreateAsync(name, message).ConfigureAwait(false)
             ? message
             : parser.ParseFrom(await ReadAsync(name).ConfigureAwait(false));
 
@@ -70,6 +85,14 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
         await store.ReadAsync(ArchiveNames.Point(number), cancellation).ConfigureAwait(false) is not null;
 
     public Task DeleteAsync(string name) => store.DeleteAsync(name, cancellation);
+
+    /// <summary>A call that has failed or timed out may still read the buffer, so only a success gives it back.</summary>
+    private async Task<bool> StoreAsync(string name, byte[] buffer, int length)
+    {
+        bool isCreated = await store.TryCreateAsync(name, buffer.AsMemory(0, length), cancellation).ConfigureAwait(false);
+        ArrayPool<byte>.Shared.Return(buffer);
+        return isCreated;
+    }
 
     private async Task<List<ulong>> NumbersInAsync(string folder) =>
         [.. (await ListAsync(folder).ConfigureAwait(false)).Select(ArchiveNames.PointOf).OfType<ulong>()];

@@ -4,7 +4,6 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
-using Google.Protobuf;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
@@ -106,7 +105,7 @@ public sealed class ArchiveReaderTests : IDisposable
         await PointAsync(1010);
         ArchiveTail tail = await ArchiveTail.ReadAsync(Objects);
         RestorePoint back = tail.Next(ManifestAt(5), new ArchivedBytes(), obstacle: null, trouble: null);
-        await Objects.TryCreateAsync(ArchiveNames.Point(++_points), back.ToMessage().ToByteArray());
+        await Objects.TryCreateAsync(ArchiveNames.Point(++_points), back.ToMessage());
         await BaseAsync(6);
 
         RestoreChoice earlier = Find(1010);
@@ -214,7 +213,7 @@ public sealed class ArchiveReaderTests : IDisposable
         _points++;
         _since = isBreak ? _points : _since;
         var point = new RestorePoint(_points, ManifestAt(seconds), _since, new ArchivedBytes(), Gaps: []);
-        return Objects.TryCreateAsync(ArchiveNames.Point(_points), point.ToMessage().ToByteArray());
+        return Objects.TryCreateAsync(ArchiveNames.Point(_points), point.ToMessage());
     }
 
     private async Task BaseAsync(int seconds)
@@ -225,7 +224,7 @@ public sealed class ArchiveReaderTests : IDisposable
         await writer.WriteChunkAsync(new byte[200]);
         await writer.WriteChunkAsync(default);
         await writer.CompleteAsync();
-        await Objects.TryCreateAsync(new BaseName(_points, At(seconds)).ToString(), file.Describe().ToByteArray());
+        await Objects.TryCreateAsync(new BaseName(_points, At(seconds)).ToString(), file.Describe());
     }
 
     private void Damage(string name, string how)
