@@ -152,14 +152,14 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
 
     private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) => new(
         new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch))
-        {
-            IsByzantine = group.Byzantine,
-            Index = new LogIndex(group.Index),
-            EntryHash = group.EntryHash,
-            Digest = group.Digest,
-            Lineage = group.Lineage,
-            Build = group.Build,
-        };
+    {
+        IsByzantine = group.Byzantine,
+        Index = new LogIndex(group.Index),
+        EntryHash = group.EntryHash,
+        Digest = group.Digest,
+        Lineage = group.Lineage,
+        Build = group.Build,
+    };
 
     private static Protos.BackupManifest.Types.Group ToMessage(BackupGroup group) => new()
     {
