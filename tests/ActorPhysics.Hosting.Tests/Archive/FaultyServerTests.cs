@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorPhysics.Client.Tests.Fakes;
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Archive;
 
