@@ -18,7 +18,7 @@ internal sealed class S3Provider : IArchiveProvider
         return new S3ArchiveStore(address, () => Connect(address, environment));
     }
 
-    private static AmazonS3Client Connect(ArchiveAddress address, Func<string, string?> environment)
+    private static PoolThreadS3Client Connect(ArchiveAddress address, Func<string, string?> environment)
     {
         var config = new AmazonS3Config();
         string? region = address.Option("region");
@@ -40,7 +40,7 @@ internal sealed class S3Provider : IArchiveProvider
         // Many compatible servers reject the SDK's trailing checksums, or store them as content. Each write carries an MD5 instead.
         config.RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED;
         config.ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED;
-        return KeysIn(environment) is { } keys ? new AmazonS3Client(keys, config) : new AmazonS3Client(config);
+        return KeysIn(environment) is { } keys ? new PoolThreadS3Client(keys, config) : new PoolThreadS3Client(config);
     }
 
     /// <summary>With keys in the environment, the SDK asks no other source of credentials.</summary>

@@ -118,7 +118,8 @@ internal sealed class Archiver
         }
         catch (Exception fault) when (ClusterCut.IsTransient(fault))
         {
-            _status = _status with { Trouble = fault.Message, NeedsAttention = false };
+            // A round that ends early does not show that the store works again.
+            _status = _status.NeedsAttention ? _status : _status with { Trouble = fault.Message };
             rest = RetryDelay;
         }
         catch (Exception fault) when (!_cancellation.IsCancellationRequested)

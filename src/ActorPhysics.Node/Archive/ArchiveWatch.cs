@@ -88,7 +88,8 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     [LoggerMessage(1120, LogLevel.Warning, "Continuous backup: {Problem}")]
     private static partial void LogProblem(ILogger logger, string problem);
 
-    [LoggerMessage(1121, LogLevel.Information, "Continuous backup is in order again")]
+    // Whoever sees only warnings must also learn that the trouble has ended.
+    [LoggerMessage(1121, LogLevel.Warning, "Continuous backup is in order again")]
     private static partial void LogRecovered(ILogger logger);
 
     private string? Describe()
@@ -108,7 +109,7 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
             _ when Status.Restorable == default && !ReferenceEquals(Status, ArchiveStatus.Unknown) => "the first base is being stored",
             _ => $"the leader of group {LeadingGroup.Value}, which writes the archive, has not reported",
         };
-        return $"{last}: {reason}";
+        return $"{reason}; {last}";
     }
 
     /// <summary>Says once that it fails, once that it works again, and once where a gap is.</summary>

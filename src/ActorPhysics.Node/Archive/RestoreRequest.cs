@@ -39,7 +39,7 @@ internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, s
         return own is not null && !Overlap(old.Location, own.Location) ? new RestoreRequest(source, time, isHeld, target!)
             : throw new ArgumentException(
                 "A restored cluster needs an empty archive of its own, in which its nodes agree on the restore: "
-                + $"set Archive (archive.address) to an address beside '{old.Location}'.");
+                + $"set Archive (archive.address) to a new address, which is neither '{old.Location}' nor inside it.");
     }
 
     private static bool Overlap(string one, string other)

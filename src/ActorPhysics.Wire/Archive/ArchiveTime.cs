@@ -42,6 +42,6 @@ internal static class ArchiveTime
         const DateTimeStyles Styles = DateTimeStyles.AssumeUniversal | DateTimeStyles.AllowLeadingWhite | DateTimeStyles.AllowTrailingWhite;
         return DateTimeOffset.TryParseExact(text, Formats, CultureInfo.InvariantCulture, Styles, out DateTimeOffset time) && time.Year > 1970
             ? new LogTime((ulong)time.ToUnixTimeMilliseconds())
-            : throw new ArgumentException($"'{text}' is not a time with its zone, such as 2027-01-31T14:05:00Z, and not '{Latest}'.");
+            : throw new ArgumentException($"The time to restore must be '{Latest}', or have its zone as in 2027-01-31T14:05:00Z. It is '{text}'.");
     }
 }

@@ -110,7 +110,7 @@ public sealed class ContinuousBackupTests : IDisposable
         }
 
         Health health = Health.OfNode(await cluster.StatusAsync(1));
-        Assert.StartsWith("continuous backup: the last restore point is", Assert.Single(health.Problems).Description, StringComparison.Ordinal);
+        Assert.Matches("^continuous backup: Cannot .*; the last restore point is", Assert.Single(health.Problems).Description);
         Assert.Equal((HealthLevel.Degraded, true), (health.Level, health.IsSound));
 
         await cluster.StopAsync(1);

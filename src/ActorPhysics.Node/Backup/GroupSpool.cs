@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Sorts bytes by group in one scratch file, because an archive has them by time. One thread writes it, and then any number may read.
@@ -15,8 +15,7 @@ internal sealed class GroupSpool(Stream scratch) : IDisposable
     /// <param name="folder">Null for the folder of temporary files.</param>
     public static GroupSpool In(string? folder) => new(ScratchFile(folder));
 
-    /// <inheritdoc cref="In"/>
-    public static FileStream ScratchFile(string? folder)
+    private static FileStream ScratchFile(string? folder)
     {
         string path = Path.Combine(Directory.Exists(folder) ? folder : Path.GetTempPath(), $"restore-{Guid.NewGuid():N}.tmp");
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.ReadWrite, BufferSize = 64 * 1024 };
