@@ -9,7 +9,7 @@ public sealed record ArchiveSettings
     public string? Address { get; init; }
 
     /// <summary>The time between two restore points of a cluster that changes.</summary>
-    [Within("100 ms", "1 min")]
+    [Within("100 ms", "60 s")]
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(4);
 
     /// <summary>The longest time between two copies of the whole state.</summary>
