@@ -95,7 +95,12 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
         Register(machines);
         var node = new Node(options, machines, NullLoggerFactory.Instance);
         await node.StartAsync();
-        var client = await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [new NodeAddress("127.0.0.1", port)], RequestTimeout = Patience });
+        var client = await ActorPhysicsClient.ConnectAsync(new ClientOptions
+        {
+            Nodes = [new NodeAddress("127.0.0.1", port)],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         var list = new MachineClient<Item, int, int, int[]>(client, new GroupId(1));
         return new Store(async (item, timeout) => await list.ApplyAsync(item, timeout), async () => (await list.QueryAsync(0)).Result, async () =>
         {
