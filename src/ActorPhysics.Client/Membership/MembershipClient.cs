@@ -80,45 +80,15 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
     {
         ArgumentNullException.ThrowIfNull(planner);
         var run = new ChangeRun(client.Options.Clock, TimeLimit.Finite(timeout ?? DefaultTimeout), progress);
-        MembershipView view = await BeginningAsync(run, cancellation).ConfigureAwait(false);
-        if (planner.Expected is { } expected && expected != view.Configuration.Epoch)
-        {
-            return new MembershipResult(MembershipOutcome.Conflict, view.Configuration, $"the group's ConfigEpoch is {view.Configuration.Epoch}, the change expects {expected}");
-        }
+        MembershipResult result = await AttemptAsync(planner, run, cancellation).ConfigureAwait(false);
 
-        PlanningResult planned = planner.Plan(view);
-        if (planned.Plan is not { } plan)
-        {
-            return new MembershipResult(MembershipOutcome.Refused, view.Configuration, planned.Refusal);
-        }
-
-        if (plan.IsReached)
-        {
-            return view.IsSettled
-                ? new MembershipResult(MembershipOutcome.Unchanged, view.Configuration, "the group already has this configuration")
-                : await EndAsync(plan, run, isAccepted: true, cancellation).ConfigureAwait(false);
-        }
-
-        if (view.Stage == MembershipStage.Joint)
-        {
-            return new MembershipResult(MembershipOutcome.Conflict, view.Configuration, $"another change is under way, towards {view.Configuration.Target}");
-        }
-
-        // What the group would refuse needs no replica hosted for it.
-        if (Reconfiguration.TryBegin(plan.Present, plan.Target, out string? refusal) is null)
-        {
-            return new MembershipResult(MembershipOutcome.Refused, view.Configuration, refusal!);
-        }
-
-        foreach (Member member in plan.Joining)
-        {
-            if (await HostAsync(view, member, run, cancellation).ConfigureAwait(false) is { } objection)
-            {
-                return objection with { Configuration = view.Configuration };
-            }
-        }
-
-        return await OrderAsync(plan, run, cancellation).ConfigureAwait(false);
+        // The change that came between may include this one, as when the config group grows by itself.
+        return result.Outcome == MembershipOutcome.Conflict
+            && planner.Expected is null
+            && await TryDescribeAsync(cancellation).ConfigureAwait(false) is { } view
+            && planner.Plan(view).Plan is { IsReached: true } plan
+                ? await EndAsync(plan, run, isAccepted: view.IsCommitted, cancellation).ConfigureAwait(false)
+                : result;
     }
 
     /// <summary>Deletes what a node keeps of replicas that are retired there.</summary>
@@ -144,6 +114,51 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
         }
 
         return discarded;
+    }
+
+    private async Task<MembershipResult> AttemptAsync(MembershipPlanner planner, ChangeRun run, CancellationToken cancellation)
+    {
+        MembershipView view = await BeginningAsync(run, cancellation).ConfigureAwait(false);
+        if (planner.Expected is { } expected && expected != view.Configuration.Epoch)
+        {
+            string detail = $"the group's ConfigEpoch is {view.Configuration.Epoch}, the change expects {expected}";
+            return new MembershipResult(MembershipOutcome.Conflict, view.Configuration, detail);
+        }
+
+        PlanningResult planned = planner.Plan(view);
+        if (planned.Plan is not { } plan)
+        {
+            return new MembershipResult(MembershipOutcome.Refused, view.Configuration, planned.Refusal);
+        }
+
+        if (plan.IsReached)
+        {
+            return view.IsSettled
+                ? new MembershipResult(MembershipOutcome.Unchanged, view.Configuration, "the group already has this configuration")
+                : await EndAsync(plan, run, isAccepted: true, cancellation).ConfigureAwait(false);
+        }
+
+        if (view.Stage == MembershipStage.Joint)
+        {
+            string detail = $"another change is under way, towards {view.Configuration.Target}";
+            return new MembershipResult(MembershipOutcome.Conflict, view.Configuration, detail);
+        }
+
+        // What the group would refuse needs no replica hosted for it.
+        if (Reconfiguration.TryBegin(plan.Present, plan.Target, out string? refusal) is null)
+        {
+            return new MembershipResult(MembershipOutcome.Refused, view.Configuration, refusal!);
+        }
+
+        foreach (Member member in plan.Joining)
+        {
+            if (await HostAsync(view, member, run, cancellation).ConfigureAwait(false) is { } objection)
+            {
+                return objection with { Configuration = view.Configuration };
+            }
+        }
+
+        return await OrderAsync(plan, run, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>The group as soon as its newest configuration is certain and can be changed; a joint one is on its way out.</summary>

@@ -166,6 +166,26 @@ public sealed class MembershipTests
         Assert.Equal(ResponseOutcome.ConfigurationConflict, refusal.Outcome);
     }
 
+    [Theory]
+    [InlineData(MemberRole.Voter, MembershipOutcome.Done)]
+    [InlineData(MemberRole.Learner, MembershipOutcome.Conflict)]
+    public async Task A_change_that_is_overtaken_is_done_only_if_the_other_one_includes_it(MemberRole otherRole, MembershipOutcome expected)
+    {
+        await using TestCluster cluster = await new TestCluster(nodes: 5, ThreeOfFive).StartAsync();
+        MembershipClient members = await MembersAsync(cluster);
+        await cluster.LeaderAsync();
+        Queue<MembershipView> staleViews = new([await members.DescribeAsync()]);
+        await DoneAsync(members.AddAsync(Node(4), otherRole, timeout: Patience));
+        await DoneAsync(members.AddAsync(Node(5), timeout: Patience));
+        var overtaken = new MembershipPlanner(
+            view => MembershipPlanner.Add(Node(4), MemberRole.Voter).Plan(staleViews.TryDequeue(out MembershipView? stale) ? stale : view));
+
+        MembershipResult result = await members.ChangeAsync(overtaken, timeout: Patience);
+
+        Assert.Equal(expected, result.Outcome);
+        await AreMembersAsync(members, 1, 2, 3, 4, 5);
+    }
+
     [Fact]
     public async Task A_learner_is_promoted_and_a_change_that_is_there_already_changes_nothing()
     {
