@@ -1,11 +1,12 @@
 using System.Diagnostics;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
+using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;
 
 namespace ActorPhysics.Benchmarks;
 
-/// <summary>Shows what an operation costs as the data grows, on one Akka.NET node with the write-ahead log and four shards on disk.</summary>
+/// <summary>Shows what an operation costs as the data grows, on one Akka.NET node with the write-ahead log and entities on disk.</summary>
 internal static class EntityCosts
 {
     private const int Customers = 1000;
@@ -67,6 +68,38 @@ internal static class EntityCosts
         }
     }
 
+    /// <summary>
+    /// Splits one shard while each of several callers changes an entity of its own. The callers whose entities stay wait only while the node pauses.
+    /// </summary>
+    public static async Task SplitAsync(int count)
+    {
+        await using TestCluster cluster = await StartAsync(shards: 1);
+        EntityClient entities = EntitiesOf(cluster);
+        await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (number, cancellation) =>
+            await entities.Get<Order>($"{number}").AskAsync(new Fill(Lines: 20), cancellation: cancellation));
+
+        var elapsed = Stopwatch.StartNew();
+        Task<ControlResult> split = new ControlClient(cluster[1].GetActorPhysics().Client).SplitIntoAsync("entities", 2);
+        TimeSpan[] waits = await Task.WhenAll(Enumerable.Range(0, 16).Select(number => LongestWaitAsync(entities.Get<Order>($"{number}"), split)));
+        Console.WriteLine(
+            $"{(await split).Outcome} after {elapsed.Elapsed.TotalSeconds:F1} s; the longest wait was {waits.Min().TotalSeconds:F2} s "
+            + $"for an entity that stays, and {waits.Max().TotalSeconds:F2} s for one that moves");
+    }
+
+    private static async Task<TimeSpan> LongestWaitAsync(EntityRef order, Task until)
+    {
+        TimeSpan longest = default;
+        while (!until.IsCompleted)
+        {
+            long began = Stopwatch.GetTimestamp();
+            await order.AskAsync(new Count(By: 1));
+            longest = TimeSpan.FromTicks(Math.Max(longest.Ticks, Stopwatch.GetElapsedTime(began).Ticks));
+            await Task.Delay(TimeSpan.FromMilliseconds(10));
+        }
+
+        return longest;
+    }
+
     private static void Require(long expected, long actual)
     {
         if (expected != actual)
@@ -102,16 +135,16 @@ internal static class EntityCosts
 
     private static EntityClient EntitiesOf(TestCluster cluster) => cluster[1].GetActorPhysics().Entities.WithTimeout(TimeSpan.FromMinutes(5));
 
-    private static Task<TestCluster> StartAsync() => TestCluster.StartAsync(new TestClusterOptions
+    private static Task<TestCluster> StartAsync(int shards = 4) => TestCluster.StartAsync(new TestClusterOptions
     {
         Nodes = 1,
         Machines = (_, machines) => machines.AddEntity<Order>("order"),
-        Config = """
+        Config = $$"""
             actorphysics {
               groups = [ { id = 1, name = config, machine = config, members = [1] } ]
               config.group = 1
               persistence.journal = "actorphysics.wal"
-              spaces = [ { name = entities, machine = entities, storage = disk, shards = 4, replicas = 1 } ]
+              spaces = [ { name = entities, machine = entities, storage = disk, shards = {{shards}}, replicas = 1 } ]
             }
             """,
     });

@@ -49,10 +49,15 @@ if (args is ["entities", "fill", var entities])
     return 0;
 }
 
-if (args is ["entities", var cost and ("queries" or "calls"), var size])
+if (args is ["entities", var cost and ("queries" or "calls" or "split"), var size])
 {
     int count = int.Parse(size, CultureInfo.InvariantCulture);
-    await (cost == "queries" ? EntityCosts.QueriesAsync(count) : EntityCosts.CallsAsync(count));
+    await (cost switch
+    {
+        "queries" => EntityCosts.QueriesAsync(count),
+        "calls" => EntityCosts.CallsAsync(count),
+        _ => EntityCosts.SplitAsync(count),
+    });
     return 0;
 }
 
