@@ -145,7 +145,7 @@ internal sealed class Archiver
             throw new RequestTimedOutException(cut.Trouble);
         }
 
-        // A store that fails is found here, before any write has been held back.
+        // A store that cannot be read is found here, before any write has been held back.
         await _client.Options.Runtime.Yield();
         if (_bases.Collect() || _tail is null || Clock.GetElapsedTime(_tailReadAt) >= _policy.RecheckInterval)
         {

@@ -161,7 +161,8 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     public async Task NotifyAsync(BackupRequest notice)
     {
         byte[] request = notice.Encode();
-        Task all = Task.WhenAll(_nodes.Select(node => client.OrderAsync(node, RequestKind.Backup, default, request, NoticeTimeout, CancellationToken.None)));
+        Task all = Task.WhenAll(
+            _nodes.Select(node => client.OrderAsync(node, RequestKind.Backup, default, request, NoticeTimeout, CancellationToken.None)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
