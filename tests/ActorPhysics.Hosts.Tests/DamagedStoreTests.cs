@@ -51,11 +51,12 @@ public sealed class DamagedStoreTests
             return reason.Length > 0;
         });
 
-        Assert.Contains("the state on disk has failed", reason, StringComparison.Ordinal);
+        // The first attempt to reopen it may have failed already.
+        Assert.Matches("the state on disk has failed|no snapshot can be read", reason);
 
         // The only member is not reopened at the cost of its log, and a restart would not help.
         await HostCluster.UntilAsync(async () =>
-            (await ReplicaAsync(client))?.StoppedBecause.Contains("no checkpoint can be read", StringComparison.Ordinal) == true);
+            (await ReplicaAsync(client))?.StoppedBecause.Contains("no snapshot can be read", StringComparison.Ordinal) == true);
         Assert.Null(await cluster.MonitoredOf(1).GetRestartReasonAsync());
     }
 

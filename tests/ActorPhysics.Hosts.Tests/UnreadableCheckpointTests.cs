@@ -8,7 +8,7 @@ using static ActorPhysics.Hosts.Tests.HostCluster;
 
 namespace ActorPhysics.Hosts.Tests;
 
-/// <summary>A replica's store fails while it runs, and its checkpoints cannot be read for a long time.</summary>
+/// <summary>A replica starts, or its store fails while it runs, and its checkpoints cannot be read for a long time.</summary>
 [Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class UnreadableCheckpointTests
 {
@@ -30,15 +30,36 @@ public sealed class UnreadableCheckpointTests
 
         string[] folders = await Task.WhenAll(Nodes.Select(node => HideCheckpointsAsync(cluster, node)));
         await Task.WhenAll(Nodes.Select(node => RequireRepeatedFailuresAsync(cluster, node)));
-        foreach (string folder in folders)
-        {
-            foreach (DirectoryInfo checkpoint in new DirectoryInfo($"{folder}-hidden").GetDirectories())
-            {
-                checkpoint.MoveTo(Path.Combine(folder, checkpoint.Name));
-            }
-        }
+        Array.ForEach(folders, Reveal);
 
         Assert.Equal(ValueBytes, (await kv.GetAsync("first")).Result.Value?.Length);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task Every_replica_keeps_its_log_when_all_nodes_start_without_their_checkpoints(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, settings: OnDisk).StartAsync();
+        KvClient kv = await WriteUntilTrimmedAsync(cluster);
+
+        string[] folders = await RestartWithoutCheckpointsAsync(cluster, Nodes);
+        await Task.WhenAll(Nodes.Select(node => RequireRepeatedFailuresAsync(cluster, node, failures: 3)));
+        Array.ForEach(folders, Reveal);
+
+        Assert.Equal(ValueBytes, (await kv.GetAsync("first")).Result.Value?.Length);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_replica_that_starts_without_its_checkpoints_takes_the_state_of_a_leader_elsewhere(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, settings: OnDisk).StartAsync();
+        KvClient kv = await WriteUntilTrimmedAsync(cluster);
+        LogIndex last = (await kv.PutAsync("last", new byte[1])).Coordinate.Index;
+
+        await RestartWithoutCheckpointsAsync(cluster, [3]);
+
+        await UntilAsync(() => OnReplicaAsync(cluster, 3, group => group.Actor is { IsStopped: false } actor && actor.Boundaries.Applied >= last));
     }
 
     [Theory]
@@ -83,14 +104,39 @@ public sealed class UnreadableCheckpointTests
     /// <returns>The folder in which they were.</returns>
     private static Task<string> HideCheckpointsAsync(HostCluster cluster, int node) => OnReplicaAsync(cluster, node, group =>
     {
-        string folder = Checkpoint.ReplicaFolder(group.Node.Catalog.Store!.Folder, Main, group.Replica);
-        Directory.Move(folder, $"{folder}-hidden");
-        Directory.CreateDirectory(folder);
+        string folder = FolderOf(group);
+        Hide(folder);
         group.Actor!.Break(new InvariantViolationException(StateDatabase.Usable, "the disk fails"));
         return folder;
     });
 
-    private static async Task RequireRepeatedFailuresAsync(HostCluster cluster, int node)
+    /// <returns>The folders in which they were.</returns>
+    private static async Task<string[]> RestartWithoutCheckpointsAsync(HostCluster cluster, int[] nodes)
+    {
+        string[] folders = await Task.WhenAll(nodes.Select(node => OnReplicaAsync(cluster, node, FolderOf)));
+        await Task.WhenAll(nodes.Select(cluster.KillAsync));
+        Array.ForEach(folders, Hide);
+        await Task.WhenAll(nodes.Select(cluster.StartAsync));
+        return folders;
+    }
+
+    private static string FolderOf(HostedGroup group) => Checkpoint.ReplicaFolder(group.Node.Catalog.Store!.Folder, Main, group.Replica);
+
+    private static void Hide(string folder)
+    {
+        Directory.Move(folder, $"{folder}-hidden");
+        Directory.CreateDirectory(folder);
+    }
+
+    private static void Reveal(string folder)
+    {
+        foreach (DirectoryInfo checkpoint in new DirectoryInfo($"{folder}-hidden").GetDirectories())
+        {
+            checkpoint.MoveTo(Path.Combine(folder, checkpoint.Name));
+        }
+    }
+
+    private static async Task RequireRepeatedFailuresAsync(HostCluster cluster, int node, int failures = FailuresToWatch)
     {
         HashSet<Exception> faults = [];
         await UntilAsync(() => OnReplicaAsync(cluster, node, group => group.Reopener.IsReopening));
@@ -101,7 +147,7 @@ public sealed class UnreadableCheckpointTests
                 faults.Add(fault);
             }
 
-            return faults.Count >= FailuresToWatch || !group.Reopener.IsReopening;
+            return faults.Count >= failures || !group.Reopener.IsReopening;
         }));
 
         Assert.True(await OnReplicaAsync(cluster, node, group => group.Reopener.IsReopening), $"n{node} has given up its log");

@@ -103,7 +103,6 @@ internal sealed class ReplicaActor : FencedStreamActor
 
             if (SettingsConflict() is { } conflict)
             {
-                _recovered?.State.Close();
                 actor._hosted.SettingsConflict.TrySetResult(conflict);
                 actor.End(conflict, mayReturn: false);
                 Context.Stop(actor._self);
@@ -122,8 +121,7 @@ internal sealed class ReplicaActor : FencedStreamActor
 
         private string? SettingsConflict()
         {
-            // One replica can be repaired from its peers, but a wrong store on all nodes would discard every copy of the log.
-            if (_recovered is { DiscardsLog: true } && actor._node.Manifest.HasSnapshotStoreChanged)
+            if (_fault is MissingSnapshotException && !actor._hosted.Reopener.IsReopening && actor._node.Manifest.HasSnapshotStoreChanged)
             {
                 return $"The settings of the snapshot store have changed, and it lacks the snapshot of group '{actor._hosted.Name}'. "
                     + "Put the settings back, or copy the old store's contents first.";

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Protocol.ControlPlane;
@@ -90,24 +91,47 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
                 host._storage.NoteRuns(Stream);
             }
 
-            _recovered = Recover(host._storage.Journal, host._storage.Snapshots, ranBefore);
+            try
+            {
+                _recovered = Recover(host._storage.Journal, host._storage.Snapshots, ranBefore);
+            }
+            catch (MissingSnapshotException fault) when (!Reopener.IsReopening)
+            {
+                // The node starts without this replica, because it has to ask its peers.
+                Fault = Node.Options.Cluster.Nodes.Length > 1 ? fault : throw Unrecoverable("no snapshot of the replica could be opened");
+                return;
+            }
+
             if (_recovered.Replica.Damage is { } damage && Node.Options.Cluster.Nodes.Length == 1)
             {
                 _recovered.State.Close();
-                throw new UnrecoverableReplicaException(
-                    $"{Stream}: {damage.Reason}; the group has no other voter from whom to repair it. Restore the data folder from a copy, or give the group up.");
+                throw Unrecoverable(damage.Reason);
+            }
+        }
+
+        public override void Start(MonotonicTime? since = null)
+        {
+            base.Start(since);
+            if (Actor is null && Fault is { } fault)
+            {
+                OnStopped($"it could not be recovered: {fault.Message}");
             }
         }
 
         public override void Open()
         {
+            if (_recovered is null)
+            {
+                return;
+            }
+
             if (AssignLoop() is { } loop)
             {
-                Attach(_recovered!, loop, host._storage.Journal, host._storage.Snapshots, host._transport.TransportOf(loop), Local);
+                Attach(_recovered, loop, host._storage.Journal, host._storage.Snapshots, host._transport.TransportOf(loop), Local);
             }
             else
             {
-                Attach(_recovered!, Node.Loop, host._storage.Journal, host._storage.Snapshots, host._transport, Local);
+                Attach(_recovered, Node.Loop, host._storage.Journal, host._storage.Snapshots, host._transport, Local);
             }
 
             _recovered = null;
@@ -137,5 +161,8 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
         public override string QuarantineCommand(LogIndex entry) => $"actorphysics quarantine {Id.Value} {entry.Value} --nodes {Node.Options.OwnNode.Address}";
 
         public override string AcceptCommand(LogIndex entry) => $"actorphysics accept {Id.Value} {entry.Value} --nodes {Node.Options.OwnNode.Address}";
+
+        private UnrecoverableReplicaException Unrecoverable(string reason) => new(
+            $"{Stream}: {reason}; the group has no other voter from whom to repair it. Restore the data folder from a copy, or give the group up.");
     }
 }

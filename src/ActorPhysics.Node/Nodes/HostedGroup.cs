@@ -144,7 +144,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     public abstract void Open();
 
     /// <summary>Lets the replica take part in its group, as soon as it is recovered.</summary>
-    public void Start(MonotonicTime? since = null)
+    public virtual void Start(MonotonicTime? since = null)
     {
         _isStarted = true;
         Actor?.Start(since);
@@ -153,15 +153,18 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     public abstract void Stop();
 
     /// <summary>Reads the replica back. Blocks.</summary>
+    /// <exception cref="MissingSnapshotException">It could run only by giving up its log, and its group is not known to work without it.</exception>
     /// <inheritdoc cref="ReplicaRecovery.Recover"/>
     public RecoveredState Recover(IJournal journal, ISnapshotStore snapshots, bool ranBefore)
     {
         RecoveredState recovered = ReplicaRecovery.Recover(Settings, Origin.Founding, journal, snapshots, ranBefore);
-        if (recovered.DiscardsLog && !Reopener.MayDiscardLog())
+        if (recovered.DiscardsLog && !Reopener.MayDiscardLog)
         {
             recovered.State.Close();
-            throw new IOException(
-                $"{Stream}: the state on disk has failed, and no checkpoint can be read. If that lasts and it is the only copy, restore a backup.");
+            throw new MissingSnapshotException(
+                $"{Stream}: no snapshot can be read{string.Concat(recovered.Notices.Take(1).Select(notice => $" ({notice})"))}. "
+                + "The replica keeps its log and tries again, until the other replicas have a leader. "
+                + "Check that the node has all its folders. If they are lost and this is the only copy, restore a backup.");
         }
 
         return recovered;

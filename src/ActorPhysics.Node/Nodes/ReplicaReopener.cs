@@ -9,7 +9,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>
-/// Decides what follows a replica's failure. One whose store failed is recovered again from its newest checkpoint and its log, as at a start. For
+/// Decides what follows a replica's failure. One whose store failed, or whose snapshots could not be read, is recovered again as at a start. For
 /// other failures it says whether a restart of the process would help. Used on the node's loop. See docs/design/disk-storage.md.
 /// </summary>
 internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
@@ -28,9 +28,6 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
     private bool _isWaiting;
     private bool _hasFoundDamage;
 
-    // Found just before an attempt, and good for that attempt only.
-    private bool _isSoundElsewhere;
-
     // What fails before the replica has caught up would also fail at the next start.
     private bool _hasCaughtUp;
 
@@ -39,6 +36,12 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
 
     /// <summary>Why the process should be restarted; null unless that may mend the replica.</summary>
     public string? RestartReason { get; private set; }
+
+    /// <summary>
+    /// Whether the group was seen to work without this replica just before the present attempt. Only then may a replica without a snapshot give
+    /// up its log, because a read error or a missing volume looks like a loss, and can hit all nodes at once.
+    /// </summary>
+    public bool MayDiscardLog { get; private set; }
 
     private NodeCore Node => group.Node;
 
@@ -68,18 +71,8 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
         return isNews;
     }
 
-    /// <summary>
-    /// Called while an attempt loads the replica and finds no whole checkpoint. A read error that passes looks the same, so the log is kept for as
-    /// long as a restart would be put off, and then until the group is seen to work without this replica.
-    /// </summary>
-    public bool MayDiscardLog()
-    {
-        _hasFoundDamage |= IsReopening;
-        return !IsReopening || _isSoundElsewhere;
-    }
-
     /// <summary>The host repeats an attempt by itself, perhaps much later.</summary>
-    public void ForgetEvidence() => _isSoundElsewhere = false;
+    public void ForgetEvidence() => MayDiscardLog = false;
 
     public void OnAttached()
     {
@@ -89,7 +82,7 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
             _reopenedAt = Node.Loop.Now;
         }
 
-        (IsReopening, RestartReason) = (false, null);
+        (IsReopening, RestartReason, MayDiscardLog) = (false, null, false);
     }
 
     void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
@@ -105,7 +98,8 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
     }
 
     private static bool IsOfStore(Exception fault) =>
-        fault is InvariantViolationException { Invariant: StateDatabase.Usable } || (fault is IOException && StoreFiles.IsLackOfRoom(fault.Message));
+        fault is MissingSnapshotException or InvariantViolationException { Invariant: StateDatabase.Usable }
+        || (fault is IOException && StoreFiles.IsLackOfRoom(fault.Message));
 
     /// <summary>A broken invariant is in the data or the code, and so outlasts the process. A full mailbox does not.</summary>
     private static bool IsOfProcess(Exception fault) => fault is not InvariantViolationException { Invariant: not "MailboxBound" };
@@ -125,7 +119,7 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
         // Orders for the group wait, so that none deletes the data that is being read.
         if (Node.Replicas.TryReserve(group.Id))
         {
-            _isSoundElsewhere = isSoundElsewhere;
+            MayDiscardLog = isSoundElsewhere;
             Node.RunBlocking(group.Load, OnLoaded);
         }
         else
@@ -143,9 +137,16 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
             {
                 (_pause, _failuresWithRoom) = (FirstPause, 0);
             }
+
+            if (fault is MissingSnapshotException)
+            {
+                // The node is starting, and is unready until this replica runs. So the peers are asked at once.
+                _failuresWithRoom = FailuresBeforeRestart;
+            }
         }
 
         IsReopening = true;
+        _hasFoundDamage |= fault is MissingSnapshotException;
         if (StoreFiles.IsLackOfRoom(fault.Message) || Node.Capacity.Reading.DiskShortage is not null)
         {
             // A new process would find the same disk.
@@ -153,7 +154,7 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
         }
         else if (_hasFoundDamage)
         {
-            // A new process would give up the log without asking anybody.
+            // A new process would find the same files.
             _failuresWithRoom++;
             RestartReason = null;
         }

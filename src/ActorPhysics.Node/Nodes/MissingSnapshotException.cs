@@ -1,0 +1,4 @@
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>A replica's log is trimmed, and no snapshot of the trimmed part can be read. The log is still as it was.</summary>
+internal sealed class MissingSnapshotException(string message) : IOException(message);
