@@ -62,6 +62,7 @@ tests:
       - { series: 'actorphysics_diverged{job="actorphysics"}', values: 0x20 1x20 }
       - { series: 'actorphysics_outbox_age_seconds{job="actorphysics"}', values: 590x20 610x20 }
       - { series: 'actorphysics_consumer_lag{job="actorphysics"}', values: 9000x20 11000x20 }
+      - { series: 'actorphysics_entity_consumer_lag_seconds{job="actorphysics", type="order", consumer="report"}', values: 290x20 310x20 }
       - { series: 'actorphysics_clock_offset_seconds{job="actorphysics"}', values: 4x20 -6x20 }
       - { series: 'actorphysics_certificate_expiry_seconds{job="actorphysics"}', values: 700000x20 600000x20 }
     promql_expr_test:
@@ -79,6 +80,7 @@ tests:
           - { labels: '{alertname="ActorPhysicsStateDiverged"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsEffectsStuck"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsConsumerBehind"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsEntityConsumerBehind"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsWrongClock"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsCertificateExpiring"}', value: 1 }
   - name: An effect is given up

@@ -77,6 +77,11 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The consumer {{ $labels.consumer }} in {{ $labels.space }} is {{ $value }} events behind." }
+      - alert: ActorPhysicsEntityConsumerBehind
+        expr: max by (job, type, consumer) (actorphysics_entity_consumer_lag_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The consumer {{ $labels.consumer }} of {{ $labels.type }} is {{ $value }} s behind. Read the log of its process." }
       - alert: ActorPhysicsWrongClock
         expr: abs(actorphysics_clock_offset_seconds) > 5
         for: 1m
