@@ -14,13 +14,14 @@ if (args is not ([] or ["--keep"]))
     return 2;
 }
 
-// The card processor, which charges once for each idempotency key.
+// The card processor, which charges once for each idempotency key. It declines with 402, a refusal that is certain even after a failover.
 var charges = new ConcurrentDictionary<string, Charge>(StringComparer.Ordinal);
 WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { Args = ["--urls=http://127.0.0.1:0"], ContentRootPath = AppContext.BaseDirectory });
 builder.Logging.ClearProviders();
 await using WebApplication cards = builder.Build();
-cards.MapPost("/", (Charge charge, HttpRequest request) =>
-    charge.Card == "expired" ? Results.UnprocessableEntity("The card has expired.") : Results.Ok($"paid for {charges.GetOrAdd(request.Headers["Idempotency-Key"]!, charge).Seat}"));
+cards.MapPost("/", (Charge charge, HttpRequest request) => charge.Card == "expired"
+    ? Results.Json("The card has expired.", statusCode: StatusCodes.Status402PaymentRequired)
+    : Results.Ok($"paid for {charges.GetOrAdd(request.Headers["Idempotency-Key"]!, charge).Seat}"));
 await cards.StartAsync();
 
 string folder = Directory.CreateTempSubdirectory("reservations-").FullName;
