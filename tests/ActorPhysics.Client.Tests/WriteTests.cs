@@ -242,10 +242,17 @@ public class WriteTests
         clock.Advance(cluster.Options.AttemptTimeout / 2);
         await client.ReadText("quick").Soon();
 
-        Assert.True(held.TryDequeue(out FakeCall? late));
-        cluster.Serve(late);
-        await Task.WhenAny(slow).Soon();
-        await Assert.ThrowsAsync<OverloadedException>(() => client.ReadText("quick").Soon());
+        // The silence makes the client ask the node itself, and the prompt answer to that may follow a late one.
+        Exception? refusal = null;
+        for (int answered = 1; refusal is null && answered <= 10; answered++)
+        {
+            Assert.True(held.TryDequeue(out FakeCall? late));
+            cluster.Serve(late);
+            await Waiting.Until(() => slow.Count(read => read.IsCompleted) == answered);
+            refusal = await Record.ExceptionAsync(() => client.ReadText("quick").Soon());
+        }
+
+        Assert.IsType<OverloadedException>(refusal);
 
         Array.ForEach([.. held], cluster.Serve);
         await Task.WhenAll(slow).Soon();
