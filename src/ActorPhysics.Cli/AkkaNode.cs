@@ -38,6 +38,7 @@ internal static class AkkaNode
     public static async Task<int> RunAsync(string path, ILoggerFactory loggers, LogFormat format, Task stop)
     {
         (Config config, NodeOptions options) = Load(path);
+        InlineCompletions.DisableForRemoteArchive(options);
         await using MonitoringEndpoint? http = await MonitoringEndpoint.StartAsync(options, loggers).ConfigureAwait(false);
         await using ServiceProvider services = new ServiceCollection()
             .AddSingleton(loggers)

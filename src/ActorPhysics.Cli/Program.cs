@@ -1,10 +1,9 @@
 using ActorPhysics.Cli;
 
-// Completions of sockets run on the thread that saw them: measured, each hop between threads costs more than an fsync. It must be set
-// before the first socket exists. Commands that may read an archive do without, because a vendor's SDK may block there to fetch credentials.
+// A vendor's SDK may block a socket's thread to fetch credentials, so commands that may read an archive are left out.
 if (args is not ["archive" or "backup" or "restore" or "entities", ..])
 {
-    Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
+    InlineCompletions.Enable();
 }
 
 using IDisposable? traces = TraceExport.StartIfConfigured();

@@ -13,12 +13,6 @@ internal sealed class LoadRun(LoadPlan plan, IWorkload workload)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>
-    /// Lets this process answer on the thread that polls its sockets. A load generator never blocks there, and what its hops between threads cost is taken from
-    /// the servers when they share a machine. Before anything opens a socket: .NET reads it once.
-    /// </summary>
-    public static void UseOneThread() => Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
-
     public async Task<LoadReport> RunAsync(ClientOptions options, Action<LoadProgress>? progress, CancellationToken cancellation)
     {
         var connections = new ActorPhysicsClient[Math.Clamp(plan.Connections, 1, plan.Clients)];

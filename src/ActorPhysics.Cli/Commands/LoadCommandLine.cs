@@ -58,7 +58,6 @@ internal sealed class LoadCommandLine
             parsed.GetValue(_clients), parsed.GetValue(_connections), _warmUp.Of(parsed), _seconds.Of(parsed),
             parsed.GetValue(_rate));
         var run = new LoadRun(plan, workload);
-        LoadRun.UseOneThread();
 
         // Progress goes to the error stream, so that the report can be piped.
         LoadReport report = Console.IsErrorRedirected

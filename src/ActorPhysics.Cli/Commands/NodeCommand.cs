@@ -51,6 +51,7 @@ internal static class NodeCommand
 #endif
 
         NodeOptions options = NodeOptions.Load(path);
+        InlineCompletions.DisableForRemoteArchive(options);
         await using MonitoringEndpoint? http = await MonitoringEndpoint.StartAsync(options, loggers).ConfigureAwait(false);
         await using var node = new Node(options, Bench.Counter.AddTo(StateMachineRegistry.WithBuiltIns(), options), loggers);
         await node.StartAsync().ConfigureAwait(false);

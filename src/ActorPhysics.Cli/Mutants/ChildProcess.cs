@@ -23,7 +23,7 @@ internal static class ChildProcess
         };
 
         // This program sets it for itself. It deadlocks programs that block in a continuation, as the compiler server does.
-        start.Environment.Remove("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS");
+        start.Environment.Remove(InlineCompletions.Variable);
         using Process process = Process.Start(start) ?? throw new InvalidOperationException($"{Sdk.Host} cannot be started");
         Task<string> output = process.StandardOutput.ReadToEndAsync(CancellationToken.None);
         Task<string> errors = process.StandardError.ReadToEndAsync(CancellationToken.None);
