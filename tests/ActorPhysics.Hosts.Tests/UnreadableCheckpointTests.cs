@@ -62,6 +62,25 @@ public sealed class UnreadableCheckpointTests
         await UntilAsync(() => OnReplicaAsync(cluster, 3, group => group.Actor is { IsStopped: false } actor && actor.Boundaries.Applied >= last));
     }
 
+    [Fact]
+    public async Task A_founder_that_lists_only_itself_starts_without_its_checkpoints_once_it_has_peers()
+    {
+        const string Groups = "groups = [ { id = 1, name = main, members = [1] }, { id = 2, name = config, machine = config, members = [1] } ]";
+        await using var cluster = new HostCluster(Host.Standalone, settings: $"{OnDisk}, {Groups}");
+        string alone = $"actorphysics.cluster.nodes = [ {{ id = 1, name = node-1, address = \"{cluster.AddressOf(1)}\" }} ]";
+        cluster.Overrides = node => node == 1 ? alone : "";
+        await cluster.StartAsync();
+        await cluster.UntilRegisteredAsync();
+        await cluster.SucceedsAsync("members", "1", "add", "node-2");
+        await cluster.SucceedsAsync("members", "1", "add", "node-3");
+        KvClient kv = await WriteUntilTrimmedAsync(cluster);
+        LogIndex last = (await kv.PutAsync("last", new byte[1])).Coordinate.Index;
+
+        await RestartWithoutCheckpointsAsync(cluster, [1]);
+
+        await UntilAsync(() => OnReplicaAsync(cluster, 1, group => group.Actor is { IsStopped: false } actor && actor.Boundaries.Applied >= last));
+    }
+
     [Theory]
     [BothHosts]
     public async Task One_replica_takes_the_state_of_a_leader_elsewhere(Host host)
@@ -91,7 +110,8 @@ public sealed class UnreadableCheckpointTests
 
         // No checkpoint may be under way while the others are hidden.
         await Task.WhenAll(Nodes.Select(cluster.KillAsync));
-        cluster.Overrides = _ => "actorphysics.snapshots.every-log-bytes = 64 MiB";
+        Func<int, string> overrides = cluster.Overrides;
+        cluster.Overrides = node => $"{overrides(node)}\nactorphysics.snapshots.every-log-bytes = 64 MiB";
         await Task.WhenAll(Nodes.Select(cluster.StartAsync));
         foreach (int node in Nodes)
         {

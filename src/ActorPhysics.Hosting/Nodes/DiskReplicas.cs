@@ -81,6 +81,9 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
         private RecoveredState? _recovered;
         private bool _isMarked;
 
+        /// <summary>A founder's settings need not list the nodes that joined it later.</summary>
+        private bool HasPeers => Node.Options.Cluster.Nodes.Length > 1 || Node.Directory.Others.Any();
+
         public override void Load()
         {
             Node.Importer.ImportIfNew(this);
@@ -98,11 +101,11 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
             catch (MissingSnapshotException fault) when (!Reopener.IsReopening)
             {
                 // The node starts without this replica, because it has to ask its peers.
-                Fault = Node.Options.Cluster.Nodes.Length > 1 ? fault : throw Unrecoverable("no snapshot of the replica could be opened");
+                Fault = HasPeers ? fault : throw Unrecoverable("no snapshot of the replica could be opened");
                 return;
             }
 
-            if (_recovered.Replica.Damage is { } damage && Node.Options.Cluster.Nodes.Length == 1)
+            if (_recovered.Replica.Damage is { } damage && !HasPeers)
             {
                 _recovered.State.Close();
                 throw Unrecoverable(damage.Reason);
