@@ -51,12 +51,15 @@ public sealed class DamagedStoreTests
             return reason.Length > 0;
         });
 
-        // The first attempt to reopen it may have failed already.
-        Assert.Matches("the state on disk has failed|no snapshot can be read", reason);
+        Assert.Contains("the state on disk has failed", reason, StringComparison.Ordinal);
 
         // The only member is not reopened at the cost of its log, and a restart would not help.
         await HostCluster.UntilAsync(async () =>
-            (await ReplicaAsync(client))?.StoppedBecause.Contains("no snapshot can be read", StringComparison.Ordinal) == true);
+        {
+            reason = (await ReplicaAsync(client))?.StoppedBecause ?? "";
+            return reason.Contains("no snapshot can be read", StringComparison.Ordinal);
+        });
+        Assert.Contains("the state on disk has failed", reason, StringComparison.Ordinal);
         Assert.Null(await cluster.MonitoredOf(1).GetRestartReasonAsync());
     }
 

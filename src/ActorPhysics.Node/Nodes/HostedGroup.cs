@@ -216,8 +216,8 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     /// <summary>The replica failed or halted.</summary>
     public virtual void OnStopped(string reason)
     {
-        StoppedBecause = reason;
-        if (Reopener.OnStopped(Fault))
+        StoppedBecause = Reopener.WithFirstCause(reason);
+        if (Reopener.OnStopped(Fault, reason))
         {
             NodeLog.GroupStopped(Node.Logger, Name, reason);
         }

@@ -28,6 +28,9 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
     private bool _isWaiting;
     private bool _hasFoundDamage;
 
+    // Why the replica stopped while it ran. Null if it could not be started at all.
+    private string? _firstCause;
+
     // What fails before the replica has caught up would also fail at the next start.
     private bool _hasCaughtUp;
 
@@ -47,11 +50,20 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
 
     private bool IsCurrent => Node.Replicas.Find(group.Id) == group && !Node.IsStopping;
 
+    /// <summary>The failure of an attempt must not hide the one that made the attempt necessary.</summary>
+    public string WithFirstCause(string reason) =>
+        IsReopening && _firstCause is { } cause && cause != reason ? $"{reason} (it had stopped because {cause})" : reason;
+
     /// <summary>The replica has stopped, or could not be recovered.</summary>
     /// <returns>False if this only repeats a failure that was logged.</returns>
-    public bool OnStopped(Exception? fault)
+    public bool OnStopped(Exception? fault, string reason)
     {
         bool isNews = !IsReopening;
+        if (isNews)
+        {
+            _firstCause = fault is MissingSnapshotException ? null : reason;
+        }
+
         _hasCaughtUp |= group.Actor is { HasCaughtUp: true };
         if (fault is null or UnrecoverableReplicaException or JournalFaultException || group.Origin.IsCrashStop || group.RetiredBecause is not null)
         {
