@@ -9,7 +9,7 @@ namespace ActorPhysics.Cli.Mutants;
 /// <param name="Name">As the file is called.</param>
 /// <param name="Origin">Where the bug was found, or the rule of the design that it breaks.</param>
 /// <param name="Class">What the diagnosis must name.</param>
-/// <param name="OtherClasses">Admissible too, where the consequences alone cannot tell them apart.</param>
+/// <param name="OtherClass">Admissible too, where the consequences alone cannot tell the two apart.</param>
 /// <param name="BudgetSeeds">Within how many seeds the simulator must find it.</param>
 /// <param name="Needs">The faults and features that expose it; a hint for readers and for tuning.</param>
 /// <param name="KilledBy">The tests that find it, when it lives where the simulator does not reach; otherwise null.</param>
@@ -18,7 +18,7 @@ internal sealed record Mutant(
     string Name,
     string Origin,
     FailureClass Class,
-    IReadOnlyList<FailureClass> OtherClasses,
+    FailureClass? OtherClass,
     int BudgetSeeds,
     string Needs,
     TestSelection? KilledBy,
@@ -28,7 +28,7 @@ internal sealed record Mutant(
     /// <summary>The option of <c>simulate</c> whose runs show it, without the dashes; null for runs of one group.</summary>
     public string? Swarm { get; init; }
 
-    public bool Admits(FailureClass named) => named == Class || OtherClasses.Contains(named);
+    public bool Admits(FailureClass named) => named == Class || named == OtherClass;
 }
 
 /// <summary>One replacement.</summary>

@@ -70,7 +70,7 @@ internal sealed class MutantFile
         Required("mutant"),
         Required("origin"),
         ClassOf(Required("class")),
-        _properties.TryGetValue("or-class", out string? others) ? [.. others.Split(',', StringSplitOptions.TrimEntries).Select(ClassOf)] : [],
+        _properties.TryGetValue("or-class", out string? other) ? ClassOf(other) : null,
         BudgetOf(_properties.GetValueOrDefault("budget")),
         _properties.GetValueOrDefault("needs", ""),
         SelectionOf(_properties.GetValueOrDefault("killed-by")),

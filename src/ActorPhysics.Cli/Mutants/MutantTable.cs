@@ -56,7 +56,7 @@ internal static class MutantTable
         CultureInfo.InvariantCulture,
         $"{(report.Passes ? "ok  " : "MISS")} {report.Mutant.Name,-44} {Stated(report.Mutant),-24} {Named(report),-40} {report.Killed}/{report.Hunts.Count}  {Seeds(report)} of {report.Mutant.BudgetSeeds} seeds  {Time(report)}");
 
-    private static string Stated(Mutant mutant) => string.Join(" or ", mutant.OtherClasses.Prepend(mutant.Class));
+    private static string Stated(Mutant mutant) => mutant.OtherClass is { } other ? $"{mutant.Class} or {other}" : mutant.Class.ToString();
 
     private static string Named(MutantReport report) => report.Named switch
     {

@@ -5,7 +5,7 @@ namespace ActorPhysics.Cli.Tests.Mutants;
 
 public sealed class MutantNotesTests : IDisposable
 {
-    private static readonly Mutant Bug = new("bug", "somewhere", FailureClass.SplitBrain, [], 100, "", null, "about", [new Hunk("f", "x", "y", 1)]);
+    private static readonly Mutant Bug = new("bug", "somewhere", FailureClass.SplitBrain, null, 100, "", null, "about", [new Hunk("f", "x", "y", 1)]);
     private static readonly Mutant Other = Bug with { Name = "other", Hunks = [new Hunk("f", "x", "z", 1)] };
     private static readonly Hunt[] Hunts =
     [

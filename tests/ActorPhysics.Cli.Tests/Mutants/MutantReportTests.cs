@@ -5,8 +5,7 @@ namespace ActorPhysics.Cli.Tests.Mutants;
 
 public sealed class MutantReportTests
 {
-    private static readonly Mutant Bug =
-        new("bug", "somewhere", FailureClass.SplitBrain, [FailureClass.ReadAnomaly], 100, "", null, "about", [new Hunk("f", "x", "y", 1)]);
+    private static readonly Mutant Bug = new("bug", "somewhere", FailureClass.SplitBrain, FailureClass.ReadAnomaly, 100, "", null, "about", [new Hunk("f", "x", "y", 1)]);
 
     [Fact]
     public void A_mutant_passes_when_each_hunt_kills_it_and_names_an_admissible_class()

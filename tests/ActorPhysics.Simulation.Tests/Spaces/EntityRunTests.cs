@@ -47,4 +47,19 @@ public sealed class EntityRunTests
 
         Assert.Null(SpaceRun.Execute(plan with { World = plan.World with { Faults = [.. steps] } }).Outcome.Diagnosis);
     });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_timer_is_not_early_if_one_clock_is_far_ahead(int node)
+    {
+        SpacePlan plan = EntitySwarm.Draw(seed: 1);
+        Fault jump = new WallJump(plan.World.FaultPhase / 2, node, TimeSpan.FromSeconds(20));
+
+        SimulationResult result = SpaceRun.Execute(plan with { World = plan.World with { Faults = [jump] } }).Outcome;
+
+        Assert.True(result.IsClean, $"{result.Diagnosis} {result.Undecided}");
+        Assert.True(result.Counts.FaultKinds["TimerFired"] > 0);
+    }
 }
