@@ -22,7 +22,8 @@ build_orders() { # name, options of the template
   create_template "$@"
   cp "$sources"/TemplateOrders/*.cs "$builds/$1"
   replace "$builds/$1/Program.cs" 'AddActorPhysics("bank", physics' 'AddActorPhysics("bank", beforeNode: (akka, _) =>
-    akka.AddHocon(builder.Configuration["Hocon"] ?? "", Akka.Hosting.HoconAddMode.Prepend), configure: physics'
+    akka.AddHocon(builder.Configuration["Hocon"] ?? "", HoconAddMode.Prepend), configure: physics'
+  echo 'global using Akka.Hosting;' > "$builds/$1/Usings.cs"
   replace "$builds/$1/Program.cs" 'AddEntity<Account>("account")' 'AddEntity<Account>("account").AddEntity<Order>("order")'
   replace "$builds/$1/Program.cs" 'app.MapPost("/deposits"' 'Order.Map(app); app.MapPost("/deposits"'
   publish_template "$1"

@@ -29,6 +29,7 @@ check_input() {
   for word in ROUNDS SECS ACCOUNTS ORDERS WATCHES WARMUP; do [[ ${!word} =~ ^[1-9][0-9]*$ ]] || refuse "$word must be a positive whole number"; done
   [ "$ACCOUNTS" -gt 1 ] || refuse "a transfer needs two accounts"
   [[ $BUILD =~ ^(yes|no|only)$ ]] || refuse "BUILD must be yes, no or only"
+  [ "$BUILD" != only ] || return 0
   [ "$(id -u)" = 0 ] || refuse "a network namespace needs root"
   [[ $SYSTEMS != *orleans* ]] || tools+=("$postgres_bin/postgres")
   [[ $SYSTEMS != *restate* ]] || tools+=(node npm)
