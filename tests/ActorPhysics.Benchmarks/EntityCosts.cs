@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Text;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client.Control;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Entities;
 
 namespace ActorPhysics.Benchmarks;
@@ -78,12 +80,25 @@ internal static class EntityCosts
         await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (number, cancellation) =>
             await entities.Get<Order>($"{number}").AskAsync(new Fill(Lines: 20), cancellation: cancellation));
 
+        var control = new ControlClient(cluster[1].GetActorPhysics().Client);
+        EntityRef[] orders = [.. Enumerable.Range(0, 16).Select(number => entities.Get<Order>($"{number}"))];
+        ShardMap before = (await control.DescribeAsync("entities"))!.Map;
         var elapsed = Stopwatch.StartNew();
-        Task<ControlResult> split = new ControlClient(cluster[1].GetActorPhysics().Client).SplitIntoAsync("entities", 2);
-        TimeSpan[] waits = await Task.WhenAll(Enumerable.Range(0, 16).Select(number => LongestWaitAsync(entities.Get<Order>($"{number}"), split)));
-        Console.WriteLine(
-            $"{(await split).Outcome} after {elapsed.Elapsed.TotalSeconds:F1} s; the longest wait was {waits.Min().TotalSeconds:F2} s "
-            + $"for an entity that stays, and {waits.Max().TotalSeconds:F2} s for one that moves");
+        Task<ControlResult> split = control.SplitIntoAsync("entities", 2);
+        TimeSpan[] waits = await Task.WhenAll(orders.Select(order => LongestWaitAsync(order, split)));
+        Console.WriteLine($"{(await split).Outcome} after {elapsed.Elapsed.TotalSeconds:F1} s");
+
+        ShardMap after = (await control.DescribeAsync("entities"))!.Map;
+        foreach (IGrouping<bool, TimeSpan> alike in Enumerable.Range(0, orders.Length).GroupBy(at => HasMoved(orders[at]), at => waits[at]))
+        {
+            Console.WriteLine($"{alike.Count()} entities {(alike.Key ? "moved" : "stayed")}; the longest wait was {alike.Max().TotalSeconds:F2} s");
+        }
+
+        bool HasMoved(EntityRef order)
+        {
+            byte[] key = Encoding.UTF8.GetBytes(order.ToString());
+            return before.Find(key.AsSpan()).Group != after.Find(key.AsSpan()).Group;
+        }
     }
 
     private static async Task<TimeSpan> LongestWaitAsync(EntityRef order, Task until)
