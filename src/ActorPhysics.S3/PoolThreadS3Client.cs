@@ -23,6 +23,7 @@ internal sealed class PoolThreadS3Client : AmazonS3Client
     protected override void CustomizeRuntimePipeline(RuntimePipeline pipeline)
     {
         base.CustomizeRuntimePipeline(pipeline);
+        pipeline.AddHandlerBefore<Signer>(new CredentialsSnapshot());
         pipeline.AddHandlerAfter<Unmarshaller>(new ThreadSwitch());
     }
 

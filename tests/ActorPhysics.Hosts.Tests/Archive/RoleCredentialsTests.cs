@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;
@@ -10,14 +11,13 @@ namespace ActorPhysics.Hosts.Tests.Archive;
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class RoleCredentialsTests
 {
-    private const string RoleKey = "key-of-the-role";
-
-    private volatile bool _isSignedByRole;
+    private readonly ConcurrentQueue<(string Authorization, string Token)> _requests = [];
+    private int _issued;
 
     [UnixTheory]
     [InlineData("standalone")]
     [InlineData("akka")]
-    public async Task A_node_reaches_its_archive_with_keys_that_arrive_in_pieces(string host)
+    public async Task A_node_signs_with_keys_that_arrive_in_pieces_and_are_renewed_at_each_use(string host)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -33,7 +33,8 @@ public sealed class RoleCredentialsTests
             """);
         string empty = nodes.Write("empty", "");
 
-        // The variable for sockets is set, as it is for the nodes that "actorphysics cluster" starts. The proxy keeps any request for AWS on loopback.
+        // The variable for sockets is set, as it is for the nodes that "actorphysics cluster" starts.
+        // The proxy keeps any request for AWS on loopback.
         string[] launcher =
         [
             "env", "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1", "AWS_EC2_METADATA_DISABLED=true", "AWS_ACCESS_KEY_ID=",
@@ -44,11 +45,13 @@ public sealed class RoleCredentialsTests
 
         await using CliProcess node = CliProcess.StartThrough(launcher, "node", "--host", host, "--config", nodes.ConfigOf(1), "--until-input-ends");
 
-        await Eventually.HoldsAsync(() => Task.FromResult(_isSignedByRole), () => node.Text);
+        await Eventually.HoldsAsync(() => Task.FromResult(!_requests.IsEmpty), () => node.Text);
+        Assert.All(_requests.ToArray(), request =>
+            Assert.Contains($"Credential=key-of-{request.Token}/", request.Authorization, StringComparison.Ordinal));
     }
 
     /// <summary>Each piece is sent by itself, so the reader catches up with the writer and has to wait.</summary>
-    private static async Task IssueKeysAsync(HttpContext context)
+    private async Task IssueKeysAsync(HttpContext context)
     {
         await context.Response.WriteAsync("<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult>", context.RequestAborted);
         for (int piece = 0; piece < 50_000; piece++)
@@ -56,10 +59,12 @@ public sealed class RoleCredentialsTests
             await context.Response.WriteAsync(" ", context.RequestAborted);
         }
 
+        // The SDK renews keys that expire within a minute.
+        string token = $"token-{Interlocked.Increment(ref _issued)}";
         string rest = $"""
             <Credentials>
-              <AccessKeyId>{RoleKey}</AccessKeyId><SecretAccessKey>made-up</SecretAccessKey><SessionToken>made-up</SessionToken>
-              <Expiration>2999-01-01T00:00:00Z</Expiration>
+              <AccessKeyId>key-of-{token}</AccessKeyId><SecretAccessKey>made-up</SecretAccessKey><SessionToken>{token}</SessionToken>
+              <Expiration>{DateTime.UtcNow.AddSeconds(50):s}Z</Expiration>
             </Credentials>
             </AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>
             """;
@@ -73,11 +78,7 @@ public sealed class RoleCredentialsTests
             return IssueKeysAsync(context);
         }
 
-        if (context.Request.Headers.Authorization.ToString().Contains(RoleKey, StringComparison.Ordinal))
-        {
-            _isSignedByRole = true;
-        }
-
+        _requests.Enqueue((context.Request.Headers.Authorization.ToString(), context.Request.Headers["X-Amz-Security-Token"].ToString()));
         context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         return Task.CompletedTask;
     }
