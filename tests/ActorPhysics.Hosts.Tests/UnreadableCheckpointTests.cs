@@ -44,6 +44,8 @@ public sealed class UnreadableCheckpointTests
 
         string[] folders = await RestartWithoutCheckpointsAsync(cluster, Nodes);
         await Task.WhenAll(Nodes.Select(node => RequireRepeatedFailuresAsync(cluster, node, failures: 3)));
+        Assert.Contains("no restart is needed", (await cluster.RunAsync("diagnose", "--json")).Output, StringComparison.Ordinal);
+        Assert.Contains("its log is unknown", (await cluster.RunAsync("recover", "1", "--dry-run")).Output, StringComparison.Ordinal);
         Array.ForEach(folders, Reveal);
 
         Assert.Equal(ValueBytes, (await kv.GetAsync("first")).Result.Value?.Length);

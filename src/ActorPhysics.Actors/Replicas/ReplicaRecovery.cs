@@ -86,7 +86,8 @@ public static class ReplicaRecovery
         {
             // What survives cannot prove that nobody else belongs to the group by now, so the replica waits for a leader that may never come.
             notices.Add(
-                $"{stream}: {found.Reason}; what survives knows no other voter from whom to repair it. If there is none, restore the data folder from a copy, or give the group up");
+                $"{stream}: {found.Reason}; the replica waits for a leader to repair it, because its own records name no other voter. "
+                + "Only if the group has no other replica, restore the data folder from a copy, or give the group up");
         }
 
         return new RecoveredState(replica, state, notices) { PageReader = reader, Settings = settings };

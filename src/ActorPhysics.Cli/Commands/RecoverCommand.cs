@@ -160,12 +160,11 @@ internal static class RecoverCommand
         Console.WriteLine($"group {survey.Group.Value}: {survey.Survivors.Length} replicas answer, {survey.Silent.Length} nodes do not");
         foreach (Survivor survivor in survey.Survivors)
         {
-            Console.WriteLine(
-                $"  {survivor.Replica.Replica} on {survivor.NodeName}: {survivor.Replica.Role.ToString().ToLowerInvariant()}, log through {Show(survivor.Tail)}, "
-                + $"durable through {survivor.Replica.Durable.Value}, known to be committed through {survivor.Replica.Committed.Value}");
-            if (survivor.Replica.Role == ReplicaRole.Stopped)
+            ReplicaStatus replica = survivor.Replica;
+            Console.WriteLine($"  {replica.Replica} on {survivor.NodeName}: {replica.Role.ToString().ToLowerInvariant()}, {DescribeLog(survivor)}");
+            if (replica.Role == ReplicaRole.Stopped)
             {
-                Console.WriteLine($"    {survivor.Replica.StoppedBecause}");
+                Console.WriteLine($"    {replica.StoppedBecause}");
             }
         }
 
@@ -174,6 +173,12 @@ internal static class RecoverCommand
             Console.WriteLine($"  {silent.Address}: no answer ({silent.Trouble})");
         }
     }
+
+    /// <summary>A replica that could not be recovered reports zeros, whatever its log holds.</summary>
+    private static string DescribeLog(Survivor survivor) => survivor.Replica is { Role: ReplicaRole.Stopped, Durable.Value: 0 }
+        ? "its log is unknown and may hold entries that the others lack"
+        : $"log through {Show(survivor.Tail)}, durable through {survivor.Replica.Durable.Value}, "
+            + $"known to be committed through {survivor.Replica.Committed.Value}";
 
     private static void PrintRisk(RecoverySurvey survey, Survivor best, RecoveryPlan plan)
     {

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Diagnostics;
@@ -31,6 +32,9 @@ internal static class NodeRules
             ProblemKind.SilentGroup => As("Quorum lost", "Start the group's nodes. If all their data is gone, restore a backup.").IfLasting(),
             ProblemKind.Starting => As("Node starting", "Wait for its recovery. If the count stands still, read its log.").IfLasting(problem.Node),
             ProblemKind.Stopped when HasStoppedFounding(problem.Node, survey) => null,
+            ProblemKind.Stopped when problem.Description.Contains(MissingSnapshotException.Symptom, StringComparison.Ordinal) => As(
+                "Replica stopped",
+                "Put the node's snapshots back; no restart is needed. If they are lost, see the incidents in docs/operations/README.md.").AtOnce(),
             ProblemKind.Stopped => As("Replica stopped", "Remove the cause that it names, then restart the node. See docs/operations/halted-replicas.md.").AtOnce(),
             ProblemKind.Repairing => As("Damaged log", "The replica fetches what it lost from the leader, and does not vote until then. Check its disk.").IfLasting(problem.Node),
             ProblemKind.FullDisk => As("Disk full", "Free space or enlarge the volume; the node resumes by itself. Never delete files of its journal.").AtOnce(),

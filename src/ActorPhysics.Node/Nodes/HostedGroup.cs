@@ -162,9 +162,9 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         {
             recovered.State.Close();
             throw new MissingSnapshotException(
-                $"{Stream}: no snapshot can be read{string.Concat(recovered.Notices.Take(1).Select(notice => $" ({notice})"))}. "
+                $"{Stream}: {MissingSnapshotException.Symptom}{string.Concat(recovered.Notices.Take(1).Select(notice => $" ({notice})"))}. "
                 + "The replica keeps its log and tries again, until the other replicas have a leader. "
-                + "Check that the node has all its folders. If they are lost and this is the only copy, restore a backup.");
+                + "Check that the node has all its folders and databases. If most replicas have lost them for good, restore a backup.");
         }
 
         return recovered;

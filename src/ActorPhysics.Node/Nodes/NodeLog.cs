@@ -29,7 +29,7 @@ internal static partial class NodeLog
     [LoggerMessage(1019, LogLevel.Warning, "The replica of group '{Group}' ended and will be recovered again: {Reason}")]
     public static partial void ReplicaRestarts(ILogger logger, string group, string reason);
 
-    [LoggerMessage(1110, LogLevel.Warning, "Group '{Group}' is back in service on this node: its store was reopened from the last checkpoint")]
+    [LoggerMessage(1110, LogLevel.Warning, "Group '{Group}' is back in service on this node: its replica was reopened")]
     public static partial void Reopened(ILogger logger, string group);
 
     [LoggerMessage(1111, LogLevel.Error, "Group '{Group}' needs a restart of this node, so the liveness probe fails: {Reason}")]
