@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Effects.Traffic;
 using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Effects;
@@ -42,7 +43,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
     {
         try
         {
-            DeliveryResult result = await deliverer.DeliverAsync(delivery, token).ConfigureAwait(false);
+            DeliveryResult result = await DeliverAsync(deliverer, delivery, token).ConfigureAwait(false);
             result = result with { Reason = result.Reason ?? "" };
             run.Ended.SetResult(result);
             return result;
@@ -52,6 +53,33 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
             run.Ended.SetResult(FailureOf(fault));
             throw;
         }
+    }
+
+    /// <summary>A function, or a deliverer of the application's, refuses by the one response that its HTTP client has shown it.</summary>
+    private static async Task<DeliveryResult> DeliverAsync(IEffectDeliverer deliverer, EffectDelivery delivery, CancellationToken token)
+    {
+        if (delivery.History is not { } history)
+        {
+            return await deliverer.DeliverAsync(delivery, token).ConfigureAwait(false);
+        }
+
+        using var traffic = HttpTraffic.Watch();
+        DeliveryResult result;
+        try
+        {
+            result = await deliverer.DeliverAsync(delivery, token).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (traffic.HasMisleadingRejection)
+            {
+                history.NoteMisledDeliverer();
+            }
+        }
+
+        return history.HasMisledDeliverer && result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false }
+            ? HttpAnswers.DoubtRefusal(result)
+            : result;
     }
 
     private async Task<DeliveryResult> AttemptAsync(EffectDelivery delivery, TimeSpan patience)

@@ -22,8 +22,8 @@ internal static class HttpAnswers
     public static async Task<DeliveryResult> ReadAsync(
         HttpResponseMessage response, Uri? requested, EffectDelivery delivery, CancellationToken cancellation)
     {
-        // The body may never arrive, and a 302 or 303 often follows finished work.
-        if (response.IsSuccessStatusCode || response.StatusCode is HttpStatusCode.Found or HttpStatusCode.SeeOther)
+        // The body may never arrive.
+        if (Accepts((int)response.StatusCode))
         {
             delivery.History?.NoteAccepted();
         }
@@ -48,7 +48,8 @@ internal static class HttpAnswers
             body = compression is null ? BodyText.ToUtf8(body, type, isStrict: false) : body;
             EntityProblem? problem = EntityProblem.In(body);
             string detail = compression ?? problem?.Detail ?? Encoding.UTF8.GetString(body.Span);
-            result = FailureOf(response, ReasonOf(response, requested, detail), problem);
+            bool isFinal = delivery.FinalStatuses?.Contains((int)response.StatusCode) == true;
+            result = FailureOf(response, ReasonOf(response, requested, detail), problem, isFinal);
             result = WithEarlierAttempts(result, response, problem, delivery) with { RetryAfter = RetryAfterOf(response), Answer = body };
         }
 
@@ -59,6 +60,16 @@ internal static class HttpAnswers
 
     /// <summary>Whether the status says that the request was not carried out.</summary>
     public static bool TurnsAway(int status) => status is 401 or 403 or 404 or 421 or 425 or 429;
+
+    /// <summary>Whether the status says that the request was carried out. A 302 or 303 often follows finished work.</summary>
+    public static bool Accepts(int status) => status is (>= 200 and < 300) or 302 or 303;
+
+    public static DeliveryResult DoubtRefusal(DeliveryResult refusal) =>
+        DeliveryResult.InDoubt($"{refusal.Reason} (an earlier attempt may have been carried out)") with
+        {
+            Status = refusal.Status,
+            Answer = refusal.Answer,
+        };
 
     public static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
 
@@ -115,23 +126,26 @@ internal static class HttpAnswers
         return $"{status} {response.ReasonPhrase}: {detail[..Math.Min(detail.Length, MaxDetailCharacters)]}";
     }
 
-    private static DeliveryResult FailureOf(HttpResponseMessage response, string reason, EntityProblem? problem)
+    private static DeliveryResult FailureOf(HttpResponseMessage response, string reason, EntityProblem? problem, bool isFinal)
     {
-        if (response.StatusCode == HttpStatusCode.PreconditionFailed)
+        if (response.StatusCode == HttpStatusCode.PreconditionFailed && !isFinal)
         {
             return DeliveryResult.Fenced(reason);
         }
 
-        if (EffectStatus.IsRetryable((int)response.StatusCode) && !IsRefusalOfEntity(response, problem))
+        if (EffectStatus.IsRetryable((int)response.StatusCode) && !isFinal && !IsRefusalOfEntity(response, problem))
         {
             return DeliveryResult.Failed(reason);
         }
 
-        bool mayHaveTakenEffect = response.StatusCode == HttpStatusCode.Gone
+        bool mayHaveTakenEffect = LeavesOutcomeOpen((int)response.StatusCode)
             || response.Headers.Contains(EffectHeaders.KeyReused)
             || problem is { MayHaveTakenEffect: true };
         return mayHaveTakenEffect ? DeliveryResult.InDoubt(reason) : DeliveryResult.Refused(reason);
     }
+
+    /// <summary>A key that the service has forgotten, a timeout, a connection that a proxy has lost, or a server error.</summary>
+    private static bool LeavesOutcomeOpen(int status) => status is 410 or 408 or 460 or >= 499;
 
     /// <summary>Other services answer 409 while an earlier attempt under the key is still running.</summary>
     private static bool IsRefusalOfEntity(HttpResponseMessage response, EntityProblem? problem) =>
@@ -157,9 +171,8 @@ internal static class HttpAnswers
             || IsRefusalOfEntity(response, problem)
             || Array.Exists(MarksOfStoredAnswers, name => IsSet(response, name));
         bool isEarlierUnknown = history.HasUnsettled || !delivery.IsUnderFirstLeader;
-        return isRefused && (history.WasAccepted || (isEarlierUnknown && !speaksForKey))
-            ? DeliveryResult.InDoubt($"{result.Reason} (an earlier attempt may have been carried out)")
-            : result;
+        bool speaksForEarlier = speaksForKey && !history.HasSeveralKeys;
+        return isRefused && (history.WasAccepted || (isEarlierUnknown && !speaksForEarlier)) ? DoubtRefusal(result) : result;
     }
 
     private static bool IsSet(HttpResponseMessage response, string header) =>

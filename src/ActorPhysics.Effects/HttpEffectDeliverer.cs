@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Effects.Traffic;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 
@@ -30,15 +31,14 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
         HttpClient client, HttpRequestMessage request, EffectDelivery delivery, CancellationToken cancellation)
     {
         HttpMethod method = request.Method;
-        request.Headers.Add(EffectHeaders.IdempotencyKey, delivery.IdempotencyKey.ToString());
+        AddKey(request, delivery);
         request.Headers.Add(EffectHeaders.FencingToken, delivery.Token.ToString());
         request.Headers.Add(EffectHeaders.EmittedAt, delivery.Effect.EmittedAt.UnixMilliseconds.ToString(CultureInfo.InvariantCulture));
         request.Headers.Add(EffectHeaders.Certificate, Convert.ToBase64String(ExternalizationProof.Encode(delivery.Certificate, delivery.Configuration)));
         delivery.History?.Begin();
         try
         {
-            using HttpResponseMessage response =
-                await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
+            using HttpResponseMessage response = await SendWatchedAsync(client, request, delivery.History, cancellation).ConfigureAwait(false);
 
             // A client that follows a 301, 302 or 303 changes the method, even if the target is the same URL.
             return response.RequestMessage is { } answered && answered.Method != method
@@ -53,6 +53,45 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
         {
             delivery.History?.Settle();
             throw;
+        }
+    }
+
+    /// <summary>A key that the application has set takes the place of ours.</summary>
+    private static void AddKey(HttpRequestMessage request, EffectDelivery delivery)
+    {
+        string? key = KeyIn(request.Headers) ?? KeyIn(request.Content?.Headers);
+        if (key is null)
+        {
+            key = delivery.IdempotencyKey.ToString();
+            request.Headers.Add(EffectHeaders.IdempotencyKey, key);
+        }
+
+        delivery.History?.NoteKey(key);
+    }
+
+    private static string? KeyIn(HttpHeaders? headers) =>
+        headers is not null && headers.NonValidated.TryGetValues(EffectHeaders.IdempotencyKey, out HeaderStringValues key) ? key.ToString() : null;
+
+    /// <summary>Adds to the history the copies of the request that the client has sent without showing their responses.</summary>
+    private static async Task<HttpResponseMessage> SendWatchedAsync(
+        HttpClient client, HttpRequestMessage request, AttemptHistory? history, CancellationToken cancellation)
+    {
+        using HttpTraffic? traffic = history is null ? null : HttpTraffic.Watch();
+        try
+        {
+            return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            switch (traffic?.FindHiddenSends())
+            {
+                case HiddenSends.Accepted:
+                    history?.NoteAccepted();
+                    break;
+                case HiddenSends.Unknown:
+                    history?.NoteUnknownSend();
+                    break;
+            }
         }
     }
 

@@ -58,4 +58,46 @@ public static class EntityRegistration
         ServiceRoutes.Of(effects, destination).AddWebService<TRequest, TReply>(service);
         return effects;
     }
+
+    /// <summary>Adds a function for one type of request that wants no answer. A call that fails for good becomes a dead letter.</summary>
+    /// <param name="call">Gets the request, and an idempotency key that is the same in every attempt.</param>
+    /// <exception cref="ArgumentException">The type wants an answer, or the destination takes a type of this name already.</exception>
+    public static EffectDeliverers AddService<TRequest>(
+        this EffectDeliverers effects, string destination, Func<TRequest, string, CancellationToken, Task> call)
+    {
+        ArgumentNullException.ThrowIfNull(effects);
+        ArgumentNullException.ThrowIfNull(call);
+        RequireNoAnswer(typeof(TRequest));
+        ServiceRoutes.Of(effects, destination).AddFunction<TRequest, object?>(async (request, key, cancellation) =>
+        {
+            await call(request, key, cancellation).ConfigureAwait(false);
+            return null;
+        });
+        return effects;
+    }
+
+    /// <summary>Adds a web service for one type of request that wants no answer. A call that fails for good becomes a dead letter.</summary>
+    /// <exception cref="ArgumentException">The type wants an answer, or the destination takes a type of this name already.</exception>
+    public static EffectDeliverers AddHttpService<TRequest>(this EffectDeliverers effects, string destination, HttpService<TRequest> service)
+    {
+        ArgumentNullException.ThrowIfNull(effects);
+        ArgumentNullException.ThrowIfNull(service);
+        RequireNoAnswer(typeof(TRequest));
+        ServiceRoutes.Of(effects, destination).AddWebService<TRequest, object?>(service);
+        return effects;
+    }
+
+    private static void RequireNoAnswer(Type request)
+    {
+        if (Handler.ReplyTypeOf(request) is { } reply)
+        {
+            throw new ArgumentException($"{request.Name} wants an answer. Register it as <{request.Name}, {reply.Name}>.", nameof(request));
+        }
+
+        if (request.IsGenericType || request.IsAbstract)
+        {
+            throw new ArgumentException(
+                $"A request without an answer is routed by its class's name, so {request.Name} cannot be generic or abstract.", nameof(request));
+        }
+    }
 }

@@ -27,6 +27,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>Shared by this process's attempts at a call whose entity waits for the answer; null for any other effect.</summary>
     internal AttemptHistory? History { get; init; }
 
+    /// <summary>The HTTP statuses after which the effect's route wants no further attempt; null if it names none.</summary>
+    internal IReadOnlySet<int>? FinalStatuses { get; init; }
+
     /// <summary>The span of the handler that made the call; <c>default</c> if there is none.</summary>
     internal System.Diagnostics.ActivityContext Trace { get; init; }
 

@@ -10,6 +10,7 @@ namespace ActorPhysics.Entities.Services;
 internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> service)
 {
     private readonly ServiceJson? _json = service.Json is { } options ? new ServiceJson(options) : null;
+    private readonly HashSet<int> _finalStatuses = FinalStatusesOf(service);
 
     private bool HasBody => service.Method != HttpMethod.Get && service.Method != HttpMethod.Head && service.Method != HttpMethod.Delete;
 
@@ -30,10 +31,23 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
         }
 
         service.Configure?.Invoke(call, delivery.IdempotencyKey.ToString(), request);
+        delivery = delivery with { FinalStatuses = _finalStatuses };
         DeliveryResult result = await HttpEffectDeliverer.SendAsync(client, request, delivery, cancellation).ConfigureAwait(false);
         return result.Outcome != DeliveryOutcome.Delivered ? result with { Error = ErrorIn(result.Answer.Span) }
             : _json is null ? result
             : ServiceAnswers.Translate<TReply>(result, _json);
+    }
+
+    private static HashSet<int> FinalStatusesOf(HttpService<TRequest> service)
+    {
+        ArgumentNullException.ThrowIfNull(service.FinalStatuses);
+        if (service.FinalStatuses.Any(status => status is < 400 or > 599))
+        {
+            string given = string.Join(", ", service.FinalStatuses);
+            throw new ArgumentException($"The final statuses of {typeof(TRequest).Name} must be from 400 to 599, and are {given}.", nameof(service));
+        }
+
+        return [.. service.FinalStatuses];
     }
 
     /// <summary>The rules for URIs would drop a part of the base address if the slash is missing there, or begins the path.</summary>

@@ -11,6 +11,9 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
 {
     private readonly Dictionary<Type, Route> _routes = [];
 
+    // A call that wants no answer is stored with only the name of its class.
+    private readonly Dictionary<string, Route> _unansweredRoutes = new(StringComparer.Ordinal);
+
     private delegate Task<DeliveryResult> Route(EffectDelivery delivery, CancellationToken cancellation);
 
     public static ServiceRoutes Of(EffectDeliverers effects, string destination)
@@ -93,15 +96,23 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     private Route? RouteOf(TypedRequest? request) => request switch
     {
         { Type: { } type } => _routes.GetValueOrDefault(type),
+        { Name: var name } => _unansweredRoutes.GetValueOrDefault(name),
         null when _routes.Count == 1 => _routes.Values.First(),
         _ => null,
     };
 
     private void Add(Type request, Route route)
     {
-        if (!_routes.TryAdd(request, route))
+        if (_routes.ContainsKey(request))
         {
             throw new ArgumentException($"The destination '{destination}' takes {request} already.", nameof(request));
         }
+
+        if (Handler.ReplyTypeOf(request) is null && !_unansweredRoutes.TryAdd(request.Name, route))
+        {
+            throw new ArgumentException($"The destination '{destination}' takes another class named {request.Name} already.", nameof(request));
+        }
+
+        _routes.Add(request, route);
     }
 }
