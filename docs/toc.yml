@@ -129,6 +129,7 @@
     - href: design/state-checks.md
     - href: design/stored-form.md
     - href: design/streams.md
+    - href: design/tenants.md
     - href: design/time.md
     - href: design/transactions.md
     - href: design/wire-and-client.md

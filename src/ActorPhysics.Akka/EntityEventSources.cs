@@ -13,6 +13,9 @@ public static class EntityEventSources
         where TEvent : class
     {
         ArgumentNullException.ThrowIfNull(events);
-        return Source.From(() => events.FollowAsync(after));
+
+        // The read filters get the request values of this caller, which the stream's actor does not have.
+        IAsyncEnumerable<EntityEvent<TEvent>> followed = events.FollowAsync(after);
+        return Source.From(() => followed);
     }
 }

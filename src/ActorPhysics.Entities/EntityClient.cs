@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
@@ -23,6 +24,7 @@ public sealed class EntityClient
         Caller = new EntityCaller(client) { IsOfNode = isOfNode, SaysRunsOnNodes = types.HasOnlyContracts };
         Types = types;
         Services = new HandlerServices(services, client.Options.Clock) { Flows = FlowHost.For(Caller.Runtime, types, FlowHost.LoggerOf(services)) };
+        ReadFilters = new ReadFilters(Services);
         Timeout = client.Options.RequestTimeout;
     }
 
@@ -31,14 +33,29 @@ public sealed class EntityClient
     internal HandlerServices Services { get; }
     internal TimeSpan Timeout { get; private set; }
 
+    /// <summary>Null in a view that sees all entities.</summary>
+    internal ReadFilters? ReadFilters { get; private set; }
+
     /// <summary>
     /// Creates a client that needs only the classes of requests, replies, states and events. It names entity types by strings, and all handlers
     /// run on the nodes, also in a transaction. Keep it as long as the connection. See docs/entities-front-end.md.
     /// </summary>
-    public static EntityClient Remote(ActorPhysicsClient client)
+    public static EntityClient Remote(ActorPhysicsClient client) => Remote(client, services: null);
+
+    /// <inheritdoc cref="Remote(ActorPhysicsClient)"/>
+    /// <param name="services">Where each <see cref="IEntityReadFilter"/> is registered.</param>
+    public static EntityClient Remote(ActorPhysicsClient client, IServiceProvider? services)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return new EntityClient(client, new EntityTypes { HasOnlyContracts = true }, services: null);
+        return new EntityClient(client, new EntityTypes { HasOnlyContracts = true }, services);
+    }
+
+    /// <summary>Returns a view of this client whose reads pass no <see cref="IEntityReadFilter"/>, for work that belongs to no tenant.</summary>
+    public EntityClient WithoutReadFilters()
+    {
+        var view = (EntityClient)MemberwiseClone();
+        view.ReadFilters = null;
+        return view;
     }
 
     /// <summary>Returns a view of this client with another timeout for each call, transaction or page. The default is 10 seconds.</summary>
@@ -64,7 +81,7 @@ public sealed class EntityClient
         where TEvent : class => new(this, Types.Require(type));
 
     /// <summary>Returns the stored states of an entity type, to read, find and watch.</summary>
-    /// <param name="type">The registered name. Needed only by a <see cref="Remote"/> client, or if several entity types have this state.</param>
+    /// <param name="type">The registered name. Needed only by a remote client, or if several entity types have this state.</param>
     public EntityStates<TState> States<TState>(string? type = null)
         where TState : class => Types.All.Where(each => each.State == typeof(TState) && (type ?? each.Name) == each.Name).ToArray() switch
         {
@@ -95,7 +112,10 @@ public sealed class EntityClient
     public Task TransactAsync(Func<EntityTransaction, Task> body, CancellationToken cancellation = default) => TransactAsync(idempotencyKey: null, "", body, cancellation);
 
     /// <inheritdoc cref="TransactAsync{T}(Func{EntityTransaction, Task{T}}, CancellationToken)"/>
-    /// <param name="idempotencyKey">For at least 24 hours, a repeat under this key gets the first result or refusal. All transactions share one set of keys.</param>
+    /// <param name="idempotencyKey">
+    /// For at least 24 hours, a repeat under this key gets the first result or refusal. All transactions with the same request value <c>tenant</c>
+    /// share one set of keys.
+    /// </param>
     /// <param name="request">What the caller asks for, such as the body of an HTTP request. Another one under the same key is refused.</param>
     public async Task<T> TransactAsync<T>(string? idempotencyKey, object request, Func<EntityTransaction, Task<T>> body, CancellationToken cancellation = default)
     {
@@ -106,7 +126,7 @@ public sealed class EntityClient
         // The name of an anonymous type changes from build to build.
         Type type = request.GetType();
         RequestFingerprint? keyed = idempotencyKey is null ? null : new(idempotencyKey, type.Name.StartsWith('<') ? "" : type.Name, request);
-        var runner = new TransactionRunner<T>(this, body, keyed?.NewOrigin(), cancellation) { Fingerprint = keyed };
+        var runner = new TransactionRunner<T>(this, body, keyed is null ? null : new TransactionKey(Caller, keyed), cancellation);
         try
         {
             return await runner.RunAsync().ConfigureAwait(false);

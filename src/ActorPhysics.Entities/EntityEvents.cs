@@ -56,11 +56,15 @@ public sealed class EntityEvents<TEvent>
 
     /// <summary>Yields one entity's events, oldest first, and ends after the last.</summary>
     /// <param name="after">An <see cref="EntityEvent{TEvent}.Number"/>, to go on from there.</param>
-    public async IAsyncEnumerable<EntityEvent<TEvent>> HistoryAsync(
-        string id, long after = 0, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public IAsyncEnumerable<EntityEvent<TEvent>> HistoryAsync(string id, long after = 0, CancellationToken cancellation = default) =>
+        ReadHistoryAsync(id, after, new ReadGate(_entities, _type, EntityReadKind.Events), cancellation);
+
+    private async IAsyncEnumerable<EntityEvent<TEvent>> ReadHistoryAsync(
+        string id, long after, ReadGate gate, [EnumeratorCancellation] CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after);
         ByteString key = _type.KeyOf(id);
+        await gate.RequireAsync(key, cancellation).ConfigureAwait(false);
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         for (bool hasMore = after < long.MaxValue; hasMore;)
         {
@@ -82,8 +86,11 @@ public sealed class EntityEvents<TEvent>
     /// <summary>Yields the events of all entities from the first on, and then waits for new ones. It outlasts failovers and splits.</summary>
     /// <param name="after">An <see cref="EntityEvent{TEvent}.Token"/>, to go on from there without a gap or a repeat.</param>
     /// <exception cref="EntityException">This build cannot read an event, or the token is from before a restore.</exception>
-    public async IAsyncEnumerable<EntityEvent<TEvent>> FollowAsync(
-        string? after = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public IAsyncEnumerable<EntityEvent<TEvent>> FollowAsync(string? after = null, CancellationToken cancellation = default) =>
+        ReadFeedAsync(after, new ReadGate(_entities, _type, EntityReadKind.Events), cancellation);
+
+    private async IAsyncEnumerable<EntityEvent<TEvent>> ReadFeedAsync(
+        string? after, ReadGate gate, [EnumeratorCancellation] CancellationToken cancellation)
     {
         FeedOffset offset = await Feed.ParseAsync(after, cancellation).ConfigureAwait(false);
         while (true)
@@ -91,7 +98,7 @@ public sealed class EntityEvents<TEvent>
             foreach (StoredEvent stored in await WaitForEventsAsync(offset, cancellation).ConfigureAwait(false))
             {
                 offset = stored.After;
-                if (Decode(stored) is { } happened)
+                if (await gate.AllowsAsync(stored.Key, cancellation).ConfigureAwait(false) && Decode(stored) is { } happened)
                 {
                     yield return happened;
                 }

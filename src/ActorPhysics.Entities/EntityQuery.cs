@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.IO.Hashing;
 using System.Linq.Expressions;
 using System.Text;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -57,8 +58,7 @@ public sealed class EntityQuery<TState>
                 : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this query.");
         }
 
-        OrderedSearch search = await _states.NewSearchAsync(cancellation).ConfigureAwait(false);
-        (List<EntityRow> rows, ByteString? next) = await search.ReadAsync(plan, limit, cancellation).ConfigureAwait(false);
+        (List<EntityRow> rows, ByteString? next) = await ReadAllowedAsync(plan, limit, cancellation).ConfigureAwait(false);
         return new EntityPage<TState>(_states.ReadAll(rows), next is null ? null : Base64Url.EncodeToString([.. mark, .. next.Span]));
     }
 
@@ -67,7 +67,7 @@ public sealed class EntityQuery<TState>
     public async Task<long> CountAsync(CancellationToken cancellation = default)
     {
         QueryPlan plan = Plan();
-        OrderedSearch search = await _states.NewSearchAsync(cancellation).ConfigureAwait(false);
+        OrderedSearch search = await _states.NewSearchAsync(_states.NewGate(), cancellation).ConfigureAwait(false);
         return await search.CountAsync(plan, cancellation).ConfigureAwait(false);
     }
 
@@ -81,6 +81,26 @@ public sealed class EntityQuery<TState>
     /// <summary>The bounds are no part of it, since one such as "an hour ago" moves between pages.</summary>
     private static byte[] MarkOf(QueryPlan plan) =>
         XxHash32.Hash([.. Encoding.UTF8.GetBytes($"{plan.Index.StoredName} {plan.Range.IsDescending}"), .. plan.EqualValues]);
+
+    /// <summary>A token holds the values and the id of a row, so a page that has passed hidden rows ends at one that the caller has seen.</summary>
+    private async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAllowedAsync(QueryPlan plan, int limit, CancellationToken cancellation)
+    {
+        ReadGate gate = _states.NewGate();
+        OrderedSearch search = await _states.NewSearchAsync(gate, cancellation).ConfigureAwait(false);
+        (List<EntityRow> rows, ByteString? next) = await search.ReadAsync(plan, limit, cancellation).ConfigureAwait(false);
+        if (!gate.HasHidden)
+        {
+            return (rows, next);
+        }
+
+        while (next is not null && rows.Count < limit)
+        {
+            (List<EntityRow> more, next) = await search.ReadAsync(plan.After(next), EntityRequests.MaxPageRows, cancellation).ConfigureAwait(false);
+            rows = [.. rows.UnionBy(more, row => row.Key)];
+        }
+
+        return next is null && rows.Count <= limit ? (rows, null) : (rows[..limit], rows[limit - 1].Position);
+    }
 
     private QueryPlan Plan() => QueryPlan.For(_states.Type, _conditions, _order, _isDescending);
 }

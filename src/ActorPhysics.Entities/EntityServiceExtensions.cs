@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities;
 public static class EntityServiceExtensions
 {
     /// <summary>
-    /// Adds a <see cref="EntityClient.Remote"/> client for a front end that is no node. It connects when it is first used, so the application starts
+    /// Adds a remote <see cref="EntityClient"/> for a front end that is no node. It connects when it is first used, so the application starts
     /// while the cluster is down. See docs/entities-front-end.md.
     /// </summary>
     /// <param name="nodes">The client addresses of some nodes, as <c>host:port</c>. One text may list several, with commas.</param>
@@ -26,7 +26,7 @@ public static class EntityServiceExtensions
         options.WithFiniteTimeouts().Validate();
         return services
             .AddSingleton(_ => new RemoteConnection(new ActorPhysicsClient(ActorPhysicsClient.CreateCore(options))))
-            .AddSingleton(provider => EntityClient.Remote(provider.GetRequiredService<RemoteConnection>().Client));
+            .AddSingleton(provider => EntityClient.Remote(provider.GetRequiredService<RemoteConnection>().Client, provider));
     }
 
     /// <summary>

@@ -6,6 +6,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Entities.Watches;
@@ -63,6 +64,7 @@ public sealed class EntityStates<TState>
     public async Task<TState?> GetAsync(string id, CancellationToken cancellation = default)
     {
         ByteString key = _type.KeyOf(id);
+        await NewGate().RequireAsync(key, cancellation).ConfigureAwait(false);
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         EntityRow row = await _entities.Caller.LoadAsync(key, _entities.Timeout, cancellation).ConfigureAwait(false);
         return row.State.IsEmpty ? null : (TState)_type.Read(id, row.State);
@@ -145,12 +147,12 @@ public sealed class EntityStates<TState>
     /// <param name="after">An <see cref="EntityChange{TState}.Token"/>, to go on from there.</param>
     /// <exception cref="EntityException"><see cref="EntityFailure.Cliff"/>: changes may have been missed.</exception>
     public IAsyncEnumerable<EntityChange<TState>> WatchAsync(string id, string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after), cancellation);
+        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after), NewGate(), _type.KeyOf(id), cancellation);
 
     /// <summary>As <see cref="WatchAsync"/>, for all entities whose ids begin with a prefix. The changes of each entity come in order.</summary>
     /// <inheritdoc cref="WatchAsync"/>
     public IAsyncEnumerable<EntityChange<TState>> WatchAllAsync(string prefix = "", string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after), cancellation);
+        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after), NewGate(), only: null, cancellation);
 
     internal static void RequirePageSize(int limit)
     {
@@ -160,14 +162,18 @@ public sealed class EntityStates<TState>
         }
     }
 
-    internal async ValueTask<OrderedSearch> NewSearchAsync(CancellationToken cancellation)
+    internal ReadGate NewGate() => new(_entities, _type, EntityReadKind.State);
+
+    internal async ValueTask<OrderedSearch> NewSearchAsync(ReadGate gate, CancellationToken cancellation)
     {
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
-        return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, (row, fault) =>
+        return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate);
+
+        ByteString? Skip(EntityRow row, EntityException fault)
         {
             (_onUnreadable ?? throw fault)(UnreadableEntity.Of(row.Key, "state", fault, row.State));
             return null;
-        });
+        }
     }
 
     internal OrderedDictionary<string, TState> ReadAll(List<EntityRow> rows)
@@ -201,11 +207,27 @@ public sealed class EntityStates<TState>
         }
     }
 
-    private async IAsyncEnumerable<EntityChange<TState>> FollowAsync(EntityWatch watch, [EnumeratorCancellation] CancellationToken cancellation)
+    /// <param name="only">The watched entity; null for a prefix.</param>
+    private async IAsyncEnumerable<EntityChange<TState>> FollowAsync(
+        EntityWatch watch, ReadGate gate, ByteString? only, [EnumeratorCancellation] CancellationToken cancellation)
     {
+        if (only is not null)
+        {
+            await gate.RequireAsync(only, cancellation).ConfigureAwait(false);
+        }
+
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         await foreach ((ByteString key, ByteString state, string token) in watch.ReadAsync(cancellation).ConfigureAwait(false))
         {
+            if (only is not null)
+            {
+                await gate.RequireAsync(key, cancellation).ConfigureAwait(false);
+            }
+            else if (!await gate.AllowsAsync(key, cancellation).ConfigureAwait(false))
+            {
+                continue;
+            }
+
             TState? value = state.IsEmpty ? null : TryRead(key, state);
             if (value is not null || state.IsEmpty)
             {
@@ -223,7 +245,8 @@ public sealed class EntityStates<TState>
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         first.Limit = limit;
         first.After = ByteString.CopyFrom(token.AsSpan(sizeof(ulong)));
-        var scan = new EntityScan(_entities.Caller, _entities.Timeout);
+        ReadGate gate = NewGate();
+        var scan = new EntityScan(_entities.Caller, _entities.Timeout, gate);
         var moment = new LogTime(BinaryPrimitives.ReadUInt64BigEndian(token));
         try
         {
@@ -252,14 +275,16 @@ public sealed class EntityStates<TState>
             ByteString? next = first.After;
             do
             {
-                var rest = new Scan(first) { After = next };
+                var rest = new Scan(first) { After = next, Limit = gate.HasHidden ? EntityRequests.MaxPageRows : limit };
                 (List<EntityRow> rows, next) = search is null
                     ? await scan.ReadAsync(rest, level, cancellation).ConfigureAwait(false)
                     : await search.ReadAsync(scan, rest, level, cancellation).ConfigureAwait(false);
                 next = Fill(items, rows, search, limit) ?? next;
             }
-            while (next is not null && items.Count < limit && search is { ReadsOutdated: true });
+            while (next is not null && items.Count < limit && (gate.HasHidden || search is { ReadsOutdated: true }));
 
+            // A token must not give away the id of a hidden entity.
+            next = next is not null && gate.HasHidden ? _type.KeyOf(items.GetAt(limit - 1).Key) : next;
             BinaryPrimitives.WriteUInt64BigEndian(token, level.Moment.UnixMilliseconds);
             return new EntityPage<TState>(items, next is null ? null : Base64Url.EncodeToString([.. token.AsSpan(0, sizeof(ulong)), .. next.Span]));
         }

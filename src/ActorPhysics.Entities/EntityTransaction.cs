@@ -46,6 +46,9 @@ public sealed class EntityTransaction
     /// <summary>Null unless it has joined the lane. Read it after the attempt has ended.</summary>
     internal Seat? Seat { get; private set; }
 
+    /// <summary>Whether a filter has turned one of its calls away. Read it after the attempt has ended.</summary>
+    internal bool WasRefusedByFilter { get; private set; }
+
     /// <summary>Returns a handle whose calls are part of this transaction.</summary>
     public EntityRef Get<TEntity>(string id)
         where TEntity : Entity => new(_entities, _entities.Types.Require(typeof(TEntity)), id, this);
@@ -101,6 +104,11 @@ public sealed class EntityTransaction
             }
 
             return reply;
+        }
+        catch (RefusedException refusal) when (refusal.IsFromFilter)
+        {
+            WasRefusedByFilter = true;
+            throw;
         }
         finally
         {

@@ -16,6 +16,9 @@ public sealed class RefusedException(string message) : RequestException(message)
 
     /// <summary>Whether it is the reply of an entity or transaction, and so says nothing about what its caller has done before.</summary>
     internal bool IsReply { get; set; }
+
+    /// <summary>Whether a filter has turned the call away, and not for anything that the handler threw.</summary>
+    internal bool IsFromFilter { get; set; }
 }
 
 /// <summary>Why a call failed. The numbers are stored.</summary>

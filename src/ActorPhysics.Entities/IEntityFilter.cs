@@ -15,4 +15,11 @@ public interface IEntityFilter
 /// <param name="Type">The name under which the entity is registered.</param>
 /// <param name="Request">The handler's argument.</param>
 /// <param name="IsFromClient">False for a timer, a message or an answer, which follows from a call that has passed the filters before.</param>
-public sealed record EntityInvocation(string Type, string Id, object Request, bool IsFromClient);
+public sealed record EntityInvocation(string Type, string Id, object Request, bool IsFromClient)
+{
+    /// <summary>
+    /// Whether the call repeats an idempotency key under other request values. No handler runs then, and the filters only decide whether the caller
+    /// gets the stored reply.
+    /// </summary>
+    public bool IsRepeat { get; init; }
+}

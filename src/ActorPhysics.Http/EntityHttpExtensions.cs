@@ -54,7 +54,7 @@ public static partial class EntityHttpExtensions
     /// <summary>Serves <see cref="EntityStates{TState}.WatchAsync"/> as server-sent events, resumed by <c>Last-Event-ID</c>.</summary>
     /// <param name="view">What to show of a state; all of it by default.</param>
     public static IResult WatchAsEvents<TState>(this EntityStates<TState> states, string id, Func<TState, object>? view = null)
-        where TState : class => new WatchResult<TState>(states, (each, after, cancellation) => each.WatchAsync(id, after, cancellation), view);
+        where TState : class => new WatchResult<TState>(states, (each, after, cancellation) => each.WatchAsync(id, after, cancellation), view, id);
 
     /// <summary>Serves <see cref="EntityStates{TState}.WatchAllAsync"/> as server-sent events, resumed by <c>Last-Event-ID</c>.</summary>
     /// <inheritdoc cref="WatchAsEvents"/>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text.Json;
 using ActorPhysics.Entities;
 using Microsoft.AspNetCore.Http;
@@ -11,15 +12,31 @@ using Microsoft.Extensions.Options;
 namespace ActorPhysics.Http;
 
 /// <summary>A watch as server-sent events. A browser reconnects by itself when they end, with the id of the last one.</summary>
+/// <param name="watchedId">Null if it watches a prefix.</param>
 internal sealed partial class WatchResult<TState>(
     EntityStates<TState> states,
     Func<EntityStates<TState>, string?, CancellationToken, IAsyncEnumerable<EntityChange<TState>>> watch,
-    Func<TState, object>? view) : IResult
+    Func<TState, object>? view,
+    string? watchedId = null) : IResult
     where TState : class
 {
     private const string LeftOutEvent = "omitted";
 
+    // A value that the endpoint or its filter has set is gone by the time that its result runs.
+    private readonly ImmutableSortedDictionary<string, string>? _values = RequestValues.Current;
+
     public async Task ExecuteAsync(HttpContext httpContext)
+    {
+        using RequestValues.Scope values = RequestValues.Replace(_values);
+        if (watchedId is not null)
+        {
+            await states.NewGate().RequireAsync(states.Type.KeyOf(watchedId), httpContext.RequestAborted).ConfigureAwait(false);
+        }
+
+        await StreamAsync(httpContext).ConfigureAwait(false);
+    }
+
+    private async Task StreamAsync(HttpContext httpContext)
     {
         // An open response would hold up the shutdown.
         IServiceProvider services = httpContext.RequestServices;
@@ -49,9 +66,9 @@ internal sealed partial class WatchResult<TState>(
         {
             await output.WriteAsync("cliff", "{}", id: "").ConfigureAwait(false);
         }
-        catch (Exception end) when (end is OperationCanceledException or ObjectDisposedException)
+        catch (Exception end) when (end is OperationCanceledException or ObjectDisposedException or RefusedException)
         {
-            // The client has left, or the node stops.
+            // The client has left or lost its access, or the node stops.
         }
         finally
         {

@@ -133,6 +133,14 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         return EntityRow.Parser.ParseFrom(row.Result.Span);
     }
 
+    /// <summary>A linearizable read. Returns null if the entity has no such receipt.</summary>
+    public async Task<Receipt?> ReadReceiptAsync(ByteString key, ByteString name, TimeSpan timeout, CancellationToken cancellation)
+    {
+        Reply<ReadOnlyMemory<byte>> stored =
+            await AskShardAsync(new EntityRequest { Key = key, Receipt = name }, timeout, cancellation).ConfigureAwait(false);
+        return Receipt.Parser.ParseFrom(stored.Result.Span) is { Reply: not null } receipt ? receipt : null;
+    }
+
     /// <summary>Asks one of the shards' nodes what its build expects of stored states. Release 0.3.0 refuses that.</summary>
     public async Task<Schemas> ReadSchemasAsync(TimeSpan timeout, CancellationToken cancellation)
     {

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -9,7 +10,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Calls;
 
 /// <summary>Reads one page of stored entities from all shards, in the order of their keys or of an ordered index.</summary>
-internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
+/// <param name="gate">Takes out the rows that the application's reader may not see; null for our own reads.</param>
+internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate? gate = null)
 {
     private static readonly TimeSpan IndexPause = TimeSpan.FromMilliseconds(100);
     public static readonly Comparer<ByteString> KeyOrder = Comparer<ByteString>.Create(static (one, other) => one.Span.SequenceCompareTo(other.Span));
@@ -31,7 +33,8 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
         IReadOnlyList<(KeyRange Range, ScanPage Page)> pages, CancellationToken cancellation)
     {
         ShardingKind kind = (await caller.MapAsync(_deadline.Remaining, cancellation).ConfigureAwait(false)).Kind;
-        return Join(pages, kind);
+        (List<EntityRow> rows, ByteString? next) = Join(pages, kind);
+        return (gate is null ? rows : await gate.KeepAllowedAsync(rows, cancellation).ConfigureAwait(false), next);
     }
 
     /// <inheritdoc cref="JoinAsync"/>

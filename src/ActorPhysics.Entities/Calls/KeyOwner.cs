@@ -1,5 +1,5 @@
 using System.Globalization;
-using ActorPhysics.Client;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -38,18 +38,18 @@ internal static class KeyOwner
     public static bool IsAnothers(CallReply? first, Origin origin) =>
         first is { Kind: ReplyKind.Done or ReplyKind.Refused, Time: not Unknown } && Of(origin) != Unknown && Of(origin) != first.Time;
 
-    /// <summary>Where the receipt of a transaction is stored. No entity type has such a name.</summary>
-    public static ByteString TransactionKeyOf(ByteString receipt) => ByteString.CopyFrom([.. "$transaction/"u8, .. receipt.Span]);
-
     /// <summary>Returns the owner of a key; null if the key is not in use.</summary>
     /// <param name="entity">Null for the key of a transaction.</param>
     public static async Task<ulong?> FindAsync(EntityClient entities, EntityRef? entity, string idempotencyKey, CancellationToken cancellation)
     {
         var receipt = ByteString.CopyFromUtf8("k" + idempotencyKey);
-        ByteString key = entity is null ? TransactionKeyOf(receipt) : ByteString.CopyFromUtf8(entity.ToString());
-        var query = new EntityRequest { Key = key, Receipt = receipt };
-        Reply<ReadOnlyMemory<byte>> stored = await entities.Caller.AskShardAsync(query, entities.Timeout, cancellation).ConfigureAwait(false);
-        return Receipt.Parser.ParseFrom(stored.Result.Span).Reply?.Time;
+        if (entity is null)
+        {
+            return (await TransactionKey.FindAsync(entities.Caller, receipt, entities.Timeout, cancellation).ConfigureAwait(false))?.Time;
+        }
+
+        var key = ByteString.CopyFromUtf8(entity.ToString());
+        return (await entities.Caller.ReadReceiptAsync(key, receipt, entities.Timeout, cancellation).ConfigureAwait(false))?.Reply.Time;
     }
 
     private static ulong Of(Origin origin) =>

@@ -7,6 +7,7 @@ internal sealed class FilterChain(IEntityFilter[] filters, EntityInvocation invo
 {
     private int _entered;
     private bool _hasHandled;
+    private bool _hasHandlerFailed;
     private ExceptionDispatchInfo? _fault;
 
     public async ValueTask RunAsync()
@@ -33,6 +34,13 @@ internal sealed class FilterChain(IEntityFilter[] filters, EntityInvocation invo
         }
         catch (Exception fault)
         {
+            // A filter may translate the handler's exception into a refusal, which is then still the entity's.
+            _hasHandlerFailed |= place == filters.Length;
+            if (fault is RefusedException refusal)
+            {
+                refusal.IsFromFilter = !_hasHandlerFailed;
+            }
+
             _fault = ExceptionDispatchInfo.Capture(fault);
             throw;
         }

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -15,9 +16,9 @@ namespace ActorPhysics.Entities.Queries;
 /// </summary>
 /// <param name="onUnreadable">Decides about a state that has to be read, and cannot. It returns the JSON to go by, or null to skip it.</param>
 internal sealed class OrderedSearch(
-    EntityCaller caller, EntityType type, TimeSpan timeout, Func<EntityRow, EntityException, ByteString?> onUnreadable)
+    EntityCaller caller, EntityType type, TimeSpan timeout, Func<EntityRow, EntityException, ByteString?> onUnreadable, ReadGate? gate = null)
 {
-    private readonly EntityScan _shards = new(caller, timeout);
+    private readonly EntityScan _shards = new(caller, timeout, gate);
 
     /// <summary>Returns the first rows, and the position after which the next page begins; null on the last page.</summary>
     public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(QueryPlan plan, int limit, CancellationToken cancellation)

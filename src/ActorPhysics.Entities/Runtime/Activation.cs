@@ -5,6 +5,7 @@ using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -106,6 +107,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         for (int i = 0; i < batch.Results.Count; i++)
         {
             Outcome outcome = batch.Commit.Outcomes[i];
+            outcome.Reply = _calls[i].HasKey ? FilterRefusals.ToStored(outcome.Reply) : outcome.Reply;
+            RepeatCheck.Mark(Runtime, _calls[i], outcome.Reply);
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
@@ -286,8 +289,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     {
         if (Receipts.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
         {
-            isOtherRequest |= KeyOwner.IsAnothers(first, call.Origin);
-            Runtime.Replies.Respond(call, isOtherRequest ? Outcomes.KeyReused : first, isRecorded: true);
+            AnswerRepeat(call, first, isOtherRequest);
         }
         else if (isCrowded && call.Origin.Sequence > call.Origin.CompletedThrough + 1)
         {
@@ -299,6 +301,22 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
 
         return true;
+    }
+
+    private void AnswerRepeat(PendingCall call, CallReply first, bool isOtherRequest)
+    {
+        if (isOtherRequest || KeyOwner.IsAnothers(first, call.Origin))
+        {
+            Runtime.Replies.Respond(call, Outcomes.KeyReused, isRecorded: true);
+        }
+        else if (RepeatCheck.IsNeeded(Runtime, call, first))
+        {
+            new RepeatCheck(shard, call, first).Start();
+        }
+        else
+        {
+            Runtime.Replies.Respond(call, FilterRefusals.FromStored(first), isRecorded: true);
+        }
     }
 
     private void EndFirst(int count, PeerAnswer answer)

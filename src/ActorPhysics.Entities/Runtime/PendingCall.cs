@@ -27,6 +27,9 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// <summary>Whether it is a timer or a message, which the outbox retries after a failure.</summary>
     public bool IsDelivery => Origin.Caller == 0;
 
+    /// <summary>Whether it is a client's call with an idempotency key.</summary>
+    public bool HasKey => !IsDelivery && !Origin.Receipt.IsEmpty;
+
     /// <summary>Whether it is a message whose sender waits for the reply.</summary>
     public bool IsQuestion => call.AnswerToken != 0;
 

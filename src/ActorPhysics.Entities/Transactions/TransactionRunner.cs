@@ -5,7 +5,6 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Transactions;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
@@ -17,19 +16,15 @@ namespace ActorPhysics.Entities.Transactions;
 /// their keys. A hold only prevents starvation: the commit checks every version anyway. The first few attempts at a hot entity run in the
 /// <see cref="TransactionLane"/> instead.
 /// </summary>
-/// <param name="keyed">Null without an idempotency key.</param>
-internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTransaction, Task<T>> body, Origin? keyed, CancellationToken cancellation)
+/// <param name="key">Null without an idempotency key.</param>
+internal sealed class TransactionRunner<T>(
+    EntityClient entities, Func<EntityTransaction, Task<T>> body, TransactionKey? key, CancellationToken cancellation)
 {
     private const double ShortestHoldMs = 500;
     private const int MaxAttemptsInLane = 8;
     private const int MaxTimeoutsInLane = 2;
 
     private readonly TimeLimit _deadline = new(entities.Caller.Clock, entities.Timeout);
-
-    private readonly ByteString _receiptKey = keyed is null ? ByteString.Empty : KeyOwner.TransactionKeyOf(keyed.Receipt);
-
-    /// <summary>Of the request, if the transaction has an idempotency key.</summary>
-    public RequestFingerprint? Fingerprint { get; init; }
 
     private EntityCaller Caller => entities.Caller;
 
@@ -40,10 +35,9 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
         EntityTransaction attempt = BeginAttempt(holdMs: 0);
         ByteString[] held = [];
         int timeouts = 0;
-        KeyOwner.Claim(keyed);
         for (int number = 1; ; number++)
         {
-            if (await FirstReplyAsync().ConfigureAwait(false) is { } first)
+            if (key is not null && await key.FirstReplyAsync(_deadline.Remaining, cancellation).ConfigureAwait(false) is { } first)
             {
                 EffectWatch.Note(first.Kind == ReplyKind.Done);
                 return (T)Decode(first)!;
@@ -53,11 +47,11 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
             try
             {
                 await attempt.LoadAllAsync(held).ConfigureAwait(false);
-                bool isOnCallersThread = keyed is null && number == 1;
+                bool isOnCallersThread = key is null && number == 1;
                 (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt, isOnCallersThread).ConfigureAwait(false);
 
                 // A failure counts only if what the body read was consistent.
-                var offer = new Offer(attempt.End(keepsChanges: failure is null), ReceiptStep(result, failure));
+                Offer offer = OfferOf(attempt, result, failure);
                 bool isEmpty = offer is { Copies: [], Receipt: null };
                 if (isEmpty || await TryCommitAsync(offer, attempt.Seat).ConfigureAwait(false))
                 {
@@ -141,34 +135,22 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
         flow.Start(code);
     }
 
-    private async Task<CallReply?> FirstReplyAsync()
+    private Offer OfferOf(EntityTransaction attempt, T? result, ExceptionDispatchInfo? failure)
     {
-        if (keyed is null)
+        EntityCopy[] seen = attempt.End(keepsChanges: failure is null);
+        if (key is null)
         {
-            return null;
+            return new Offer(seen, Receipt: null);
         }
 
-        Reply<ReadOnlyMemory<byte>> stored = await Caller.AskShardAsync(new EntityRequest { Key = _receiptKey, Receipt = keyed.Receipt }, _deadline.Remaining, cancellation).ConfigureAwait(false);
-        Receipt receipt = Receipt.Parser.ParseFrom(stored.Result.Span);
-        if (KeyOwner.IsAnothers(receipt.Reply, keyed))
+        // Whatever the body has made of a filter's refusal, the key stays free unless something changes.
+        if (attempt.WasRefusedByFilter && Array.TrueForAll(seen, copy => copy.Commit!.Outcomes.Count == 0))
         {
-            return Outcomes.KeyReused;
-        }
-
-        return receipt.Reply is null || Fingerprint!.Matches(receipt) ? receipt.Reply : Outcomes.KeyReused;
-    }
-
-    private TransactionStep? ReceiptStep(T? result, ExceptionDispatchInfo? failure)
-    {
-        if (keyed is null)
-        {
-            return null;
+            return new Offer(seen, key.ToStep(new CallReply { Kind = ReplyKind.Failed }, seen));
         }
 
         CallReply reply = failure is null ? new CallReply { Json = Encode(result) } : Outcomes.ReplyOf(failure.SourceException);
-        KeyOwner.Record(reply, keyed);
-        var commit = new Commit { Outcomes = { new Outcome { Origin = keyed, Reply = reply } } };
-        return TransactionStep.Do(Caller.Space, _receiptKey.Memory, EntityRequests.Encode(new EntityRequest { Key = _receiptKey, Commit = commit }));
+        return new Offer(seen, key.ToStep(reply, seen));
     }
 
     private async Task<bool> TryCommitAsync(Offer offer, Seat? seat)

@@ -52,10 +52,11 @@ internal static class Outcomes
     public static CallReply ReplyOf(Exception fault)
     {
         string reason = fault is RefusedException or EntityException ? fault.Message : $"{fault.GetType().Name}: {fault.Message}";
+        EntityFailure failure = (fault as EntityException)?.Failure ?? EntityFailure.HandlerFailed;
         return new CallReply
         {
             Kind = fault is RefusedException ? ReplyKind.Refused : ReplyKind.Failed,
-            Failure = (uint)((fault as EntityException)?.Failure ?? EntityFailure.HandlerFailed),
+            Failure = fault is RefusedException { IsFromFilter: true } ? FilterRefusals.Flag : (uint)failure,
             Reason = reason[..Math.Min(reason.Length, LongestReason)],
         };
     }
@@ -67,7 +68,7 @@ internal static class Outcomes
         if (reply.Kind != ReplyKind.Done)
         {
             throw reply.Kind == ReplyKind.Refused
-                ? new RefusedException(reply.Reason) { IsReply = true }
+                ? new RefusedException(reply.Reason) { IsReply = true, IsFromFilter = FilterRefusals.IsOne(reply) }
                 : new EntityException((EntityFailure)reply.Failure, reply.Reason);
         }
 

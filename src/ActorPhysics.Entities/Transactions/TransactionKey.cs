@@ -1,0 +1,156 @@
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Transactions;
+
+/// <summary>
+/// Reads and writes the receipts of a transaction's idempotency key. Each tenant has a receipt of its own. Callers without a tenant, and release
+/// 0.4.0, use the shared one, where the first tenant leaves a copy. See docs/design/tenants.md.
+/// </summary>
+internal sealed class TransactionKey
+{
+    // The marks of the shared receipt. One of release 0.4.0 has none.
+    private const string TenantsCopy = "t";
+    private const string NoTenant = "n";
+
+    private const int MaxCopiedBytes = 16 * 1024;
+
+    private readonly IReadOnlyDictionary<string, string> _values = RequestValues.All;
+    private readonly EntityCaller _caller;
+    private readonly RequestFingerprint _fingerprint;
+    private readonly Origin _shared;
+    private readonly ByteString? _tenantsReceipt;
+    private bool _isSharedTaken;
+
+    public TransactionKey(EntityCaller caller, RequestFingerprint fingerprint)
+    {
+        _caller = caller;
+        _fingerprint = fingerprint;
+        _shared = fingerprint.NewOrigin();
+        KeyOwner.Claim(_shared);
+        _tenantsReceipt = TenantsReceiptOf(_shared.Receipt);
+    }
+
+    private static CallReply OfOtherCaller => Outcomes.ReplyOf(new EntityException(
+        EntityFailure.KeyReused,
+        "The idempotency key was used under other request values. Callers have keys of their own only if each sets the request value 'tenant'."));
+
+    /// <summary>Returns the current tenant's stored reply, or else the shared one; null if there is neither.</summary>
+    public static async Task<CallReply?> FindAsync(EntityCaller caller, ByteString receipt, TimeSpan timeout, CancellationToken cancellation)
+    {
+        (Receipt? own, Receipt? shared) = await ReadAsync(caller, receipt, TenantsReceiptOf(receipt), timeout, cancellation).ConfigureAwait(false);
+        return (own ?? shared)?.Reply;
+    }
+
+    /// <summary>What the transaction gets in place of being run; null if it is new. Call it before each attempt.</summary>
+    public async Task<CallReply?> FirstReplyAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        (Receipt? own, Receipt? shared) = await ReadAsync(_caller, _shared.Receipt, _tenantsReceipt, timeout, cancellation).ConfigureAwait(false);
+        _isSharedTaken = shared is not null;
+        if (own is not null)
+        {
+            return ReplyIn(own);
+        }
+
+        return shared is null ? null : JudgeShared(shared);
+    }
+
+    /// <summary>The step conflicts if another run has used the key meanwhile. A failure leaves the key free.</summary>
+    /// <param name="seen">The entities that the transaction's handlers have seen.</param>
+    public TransactionStep ToStep(CallReply reply, EntityCopy[] seen)
+    {
+        KeyOwner.Record(reply, _shared);
+        var commit = new Commit();
+        if (_tenantsReceipt is null)
+        {
+            ReceiptMarks.Write(reply, string.Join(' ', [NoTenant, .. HashesOfIdPrefixes(seen)]));
+            commit.Outcomes.Add(new Outcome { Origin = _shared, Reply = reply });
+        }
+        else
+        {
+            commit.Outcomes.Add(new Outcome { Origin = new Origin(_shared) { Receipt = _tenantsReceipt }, Reply = reply });
+            if (!_isSharedTaken)
+            {
+                commit.Outcomes.Add(new Outcome { Origin = _shared, Reply = CopyOf(reply) });
+            }
+        }
+
+        ByteString key = KeyOf(_shared.Receipt);
+        return TransactionStep.Do(_caller.Space, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
+    }
+
+    /// <summary>Where all receipts of one key are stored. No entity type has such a name.</summary>
+    private static ByteString KeyOf(ByteString receipt) => ByteString.CopyFrom([.. "$transaction/"u8, .. receipt.Span]);
+
+    private static ByteString? TenantsReceiptOf(ByteString shared) => ReceiptMarks.HashOfTenant(RequestValues.All) is { Length: > 0 } tenant
+        ? ByteString.CopyFromUtf8($"{shared.ToStringUtf8()}/{tenant}")
+        : null;
+
+    private static async Task<(Receipt? Own, Receipt? Shared)> ReadAsync(
+        EntityCaller caller, ByteString shared, ByteString? own, TimeSpan timeout, CancellationToken cancellation)
+    {
+        Task<Receipt?> ReadOneAsync(ByteString name) => caller.ReadReceiptAsync(KeyOf(shared), name, timeout, cancellation);
+        if (own is null)
+        {
+            return (null, await ReadOneAsync(shared).ConfigureAwait(false));
+        }
+
+        Receipt?[] both = await Task.WhenAll(ReadOneAsync(own), ReadOneAsync(shared)).ConfigureAwait(false);
+        return (both[0], both[1]);
+    }
+
+    /// <summary>Without its result, the copy still tells release 0.4.0 that the transaction took effect.</summary>
+    private static CallReply CopyOf(CallReply reply)
+    {
+        CallReply copy = reply.Json.Length <= MaxCopiedBytes ? reply.Clone() : new CallReply(reply) { Json = ByteString.Empty, IsErased = true };
+        ReceiptMarks.Write(copy, TenantsCopy);
+        return copy;
+    }
+
+    private static bool BeginsWithWord(string id, string word) =>
+        id.StartsWith(word, StringComparison.Ordinal) && (id.Length == word.Length || !char.IsLetterOrDigit(id[word.Length]));
+
+    private CallReply ReplyIn(Receipt receipt) =>
+        KeyOwner.IsAnothers(receipt.Reply, _shared) || !_fingerprint.Matches(receipt) ? Outcomes.KeyReused : receipt.Reply;
+
+    private CallReply? JudgeShared(Receipt shared)
+    {
+        string[] mark = ReceiptMarks.Read(shared.Reply).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        if (mark is [])
+        {
+            return ReplyIn(shared);
+        }
+
+        if (_tenantsReceipt is not null)
+        {
+            // This may be the repeat of a request from a build that did not set the tenant yet.
+            bool mayHaveTakenEffect = mark[0] == NoTenant && shared.Reply.Kind == ReplyKind.Done && _fingerprint.Matches(shared);
+            return mayHaveTakenEffect ? OfOtherCaller : null;
+        }
+
+        bool hasSamePrefixes = mark.Skip(1).All(hash => _values.Any(value => ReceiptMarks.HashOf([value]) == hash));
+        return mark[0] == NoTenant && hasSamePrefixes ? ReplyIn(shared) : OfOtherCaller;
+    }
+
+    /// <summary>A request value with which every id begins is most likely a tenant under another name.</summary>
+    private IEnumerable<string> HashesOfIdPrefixes(EntityCopy[] seen)
+    {
+        if (_values.Count == 0)
+        {
+            return [];
+        }
+
+        string[] ids =
+        [
+            .. seen.Select(copy => copy.Key.ToStringUtf8().Split('/', 2)).Where(key => Names.IsOfApplicationType(key[0])).Select(key => key[1]),
+        ];
+        return _values.Where(each => IsPrefix(each.Value)).Select(each => ReceiptMarks.HashOf([each]));
+
+        bool IsPrefix(string value) =>
+            value.Length > 0 && Array.TrueForAll(ids, id => BeginsWithWord(id, value)) && Array.Exists(ids, id => id != value);
+    }
+}
