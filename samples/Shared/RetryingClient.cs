@@ -10,9 +10,11 @@ internal sealed class RetryingClient(CancellationToken cancellation) : IDisposab
 
     /// <summary>Returns the body of the response, or null if the request was refused.</summary>
     /// <param name="url">Is called for each attempt, so it may choose another server.</param>
-    public async Task<string?> SendAsync(HttpMethod method, Func<string> url, object? body, params (string Name, string Value)[] headers)
+    /// <param name="key">The idempotency key; a random one by default.</param>
+    public async Task<string?> SendAsync(
+        HttpMethod method, Func<string> url, object? body, string? key = null, params (string Name, string Value)[] headers)
     {
-        string key = Guid.NewGuid().ToString();
+        key ??= Guid.NewGuid().ToString();
         while (true)
         {
             using var request = new HttpRequestMessage(method, url()) { Content = body is null ? null : JsonContent.Create(body) };

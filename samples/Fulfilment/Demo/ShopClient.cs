@@ -1,12 +1,15 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace ActorPhysics.Samples.Fulfilment.Demo;
 
-/// <summary>Calls the front end for a tenant.</summary>
+/// <summary>Calls the front end for a tenant. Each tenant counts its idempotency keys from 1, so all use the same ones.</summary>
 internal sealed class ShopClient(string url, RetryingClient http)
 {
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
+
+    private readonly ConcurrentDictionary<string, int> _lastKeys = new(StringComparer.Ordinal);
 
     /// <summary>Returns false if the request was refused.</summary>
     public async Task<bool> TryPostAsync(string tenant, string path, object? body = null) =>
@@ -41,5 +44,7 @@ internal sealed class ShopClient(string url, RetryingClient http)
     private static HttpRequestException Refusal(string path) => new($"The front end refused {path}.");
 
     private Task<string?> SendAsync(HttpMethod method, string tenant, string path, object? body = null) =>
-        http.SendAsync(method, () => url + path, body, ("Tenant", tenant));
+        http.SendAsync(method, () => url + path, body, method == HttpMethod.Get ? null : NextKeyOf(tenant), ("Tenant", tenant));
+
+    private string NextKeyOf(string tenant) => $"request-{_lastKeys.AddOrUpdate(tenant, 1, (_, last) => last + 1)}";
 }

@@ -1,6 +1,6 @@
 namespace ActorPhysics.Samples.Fulfilment;
 
-/// <summary>No filter sees a read of states or events, so each read here names the tenant.</summary>
+/// <summary>The read filter hides other tenants' orders. Each query names the tenant too, so that it does not have to read past them.</summary>
 internal static class OrderRoutes
 {
     private const int PageSize = 5;

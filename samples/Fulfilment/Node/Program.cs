@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
 builder.Services.AddSingleton<IEntityFilter, TenantFilter>();
+builder.Services.ConfigureHttpClientDefaults(http => http.AddStandardResilienceHandler());
 builder.Services.AddHttpClient(Payments.Destination, client =>
 {
     client.BaseAddress = new Uri(builder.Configuration["Payments:Url"]!);

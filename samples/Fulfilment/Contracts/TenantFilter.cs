@@ -1,0 +1,11 @@
+namespace ActorPhysics.Samples.Fulfilment;
+
+/// <summary>Guards every handler on the nodes, and every read in the front end.</summary>
+public sealed class TenantFilter : IEntityFilter, IEntityReadFilter
+{
+    /// <summary>Timers, messages and answers carry the tenant of the request that caused them, so they are checked too.</summary>
+    public ValueTask InvokeAsync(EntityInvocation call, Func<ValueTask> handle) =>
+        Tenant.OwnerOf(call.Id) == Tenant.Current ? handle() : throw new RefusedException("That belongs to another tenant.");
+
+    public ValueTask<bool> AllowsAsync(EntityRead read, CancellationToken cancellation) => new(Tenant.OwnerOf(read.Id) == Tenant.Current);
+}
