@@ -23,9 +23,9 @@ public sealed class ReleasedFeatureTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;
 
-    public static IEnumerable<object[]> Stores => Release.Since("0.2.0", FeatureSet.Stores);
+    public static IEnumerable<object[]> Stores => Release.FirstAndLatest("0.2.0", FeatureSet.Stores);
 
-    public static IEnumerable<object[]> Hosts => Release.Since("0.2.0", ["write-ahead", "akka"]);
+    public static IEnumerable<object[]> Hosts => Release.FirstAndLatest("0.2.0", ["write-ahead", "akka"]);
 
     [Theory]
     [MemberData(nameof(Stores))]

@@ -34,6 +34,8 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
     /// <summary>For the client and standalone nodes.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
+    public Action<StateMachineRegistry> RegisterEntities { get; init; } = EntityContents.Register;
+
     public CardService Cards { get; } = new();
 
     /// <summary>The first node's actor system; null in the standalone host.</summary>
@@ -111,7 +113,7 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
     {
         if (set.HasEntities)
         {
-            EntityContents.Register(machines);
+            RegisterEntities(machines);
         }
     }
 

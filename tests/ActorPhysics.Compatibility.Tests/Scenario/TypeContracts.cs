@@ -16,8 +16,8 @@ internal static class TypeContracts
 
     private static readonly string[] Libraries =
     [
-        "Actors", "Akka", "Akka.TestKit", "Checking", "Client", "Core", "Effects", "Entities", "Hosting", "Http", "Node", "Protocol", "Receivers",
-        "RocksDb", "Simulation", "Wire",
+        "Actors", "Akka", "Akka.TestKit", "AspNetCore", "Checking", "Client", "Core", "Effects", "Entities", "Hosting", "Http", "Node", "Protocol",
+        "Receivers", "RocksDb", "Simulation", "Wire",
     ];
 
     public static string[] Describe() =>

@@ -10,8 +10,10 @@ internal static class CurrentNode
         "first" => IdleNode.RunAsync(args[1], FirstRelease.Register),
         "second" => IdleNode.RunAsync(args[1], SecondRelease.Register),
         "1" => LoadedNode.RunAsync(args[0], args[1], machines => machines.Add("tally", () => new Tally())),
-        _ => LoadedNode.RunAsync(args[0], args[1], machines => machines.Add("tally", () => new TallyV2(), version: 2)),
+        _ => LoadedNode.RunAsync(args[0], args[1], AddSecondTally),
     };
+
+    public static void AddSecondTally(StateMachineRegistry machines) => machines.Add("tally", () => new TallyV2(), version: 2);
 
     private sealed class TallyV2 : Tally, IVersioned<string, NoQuery>
     {

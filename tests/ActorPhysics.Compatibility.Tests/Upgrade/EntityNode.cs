@@ -31,6 +31,9 @@ internal static class EntityNode
         ["read", string kind] => await KindOf(kind).ReadAsync(entities, "one"),
         ["find", string value] => await FindAsync(entities.States<CounterState>(), int.Parse(value, CultureInfo.InvariantCulture)),
         ["settle", string id] => await SettleAsync(entities.States<CounterState>(), id),
+#if !BEFORE_ASPNETCORE
+        ["customers", .. var call] => await TemplateNode.CallAsync(entities, call),
+#endif
         _ => throw new ArgumentException($"no such call: {string.Join(' ', words)}", nameof(words)),
     };
 

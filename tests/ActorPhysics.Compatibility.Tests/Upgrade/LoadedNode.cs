@@ -42,8 +42,14 @@ internal static class LoadedNode
             addServices = effects => EntityNode.AddServices(effects);
         }
 #endif
-        (TransactionClient client, object node, Func<Task> stopNode) =
-            await (host == "akka" ? StartAkkaAsync(settings, register, addServices) : StartStandaloneAsync(settings, register, addServices));
+        (TransactionClient client, object node, Func<Task> stopNode) = await (host switch
+        {
+#if !BEFORE_ASPNETCORE
+            "template" => TemplateNode.StartAsync(settings, register),
+#endif
+            "akka" => StartAkkaAsync(settings, register, addServices),
+            _ => StartStandaloneAsync(settings, register, addServices),
+        });
         using var stopping = new CancellationTokenSource();
         var outcomes = new ConcurrentQueue<string>();
         using var ended = new SemaphoreSlim(0);

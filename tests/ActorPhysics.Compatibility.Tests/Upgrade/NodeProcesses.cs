@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using ActorPhysics.Compatibility.Tests.Service;
 using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
@@ -12,17 +13,22 @@ internal sealed class NodeProcesses(ITestOutputHelper output, (string Name, stri
     private const string Variable = "ACTORPHYSICS_TEST_RELEASED_NODE";
 
     public static readonly string? Released = Environment.GetEnvironmentVariable(Variable);
-    public static readonly bool ReleaseHasEntities = !string.IsNullOrEmpty(Released)
-        && File.Exists(Path.Combine(Path.GetDirectoryName(Released)!, "ActorPhysics.Entities.dll"));
+    public static readonly bool ReleaseHasEntities = ReleaseHas("Entities");
 
     public static readonly string Current = typeof(CurrentNode).Assembly.Location;
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
 
+    // A dotless i, a minus sign of its own, and another calendar.
+    private static readonly string[] Locales = ["tr_TR.UTF-8", "sv_SE.UTF-8", "th_TH.UTF-8"];
+
+    private readonly int[] _clientPorts = LoopbackPorts.Find(3);
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-upgrade-");
     private readonly List<Process> _processes = [];
     private readonly ConcurrentQueue<string> _log = new();
 
     public int[] Ports { get; } = LoopbackPorts.Find(3);
+
+    public string Folder => _folder.FullName;
 
     public void Dispose()
     {
@@ -46,18 +52,35 @@ internal sealed class NodeProcesses(ITestOutputHelper output, (string Name, stri
     public Process Start(string program, string host, int index, string version)
     {
         string dotnet = Path.GetFullPath("../../../dotnet", RuntimeEnvironment.GetRuntimeDirectory());
-        Process process = Process.Start(new ProcessStartInfo(dotnet, [program, host, SettingsOf(host, index), version])
+        string text = host == "template" ? TemplateSettingsOf(index) : SettingsOf(host, index);
+        Process process = Process.Start(new ProcessStartInfo(dotnet, [program, host, text, version])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             WorkingDirectory = _folder.FullName,
+
+            // Each new node has a culture of its own, and the released ones have none.
+            Environment = { ["DOTNET_SYSTEM_GLOBALIZATION_INVARIANT"] = program == Current ? "0" : "1", ["LC_ALL"] = Locales[index] },
         })!;
         _processes.Add(process);
         process.ErrorDataReceived += (_, line) => _log.Enqueue($"node {index + 1}, version {version}: {line.Data}");
         process.BeginErrorReadLine();
         return process;
     }
+
+    private static bool ReleaseHas(string library) =>
+        !string.IsNullOrEmpty(Released) && File.Exists(Path.Combine(Path.GetDirectoryName(Released)!, $"ActorPhysics.{library}.dll"));
+
+    /// <summary>As in the template's launch profiles, and with an archive. Every time-out and size keeps its default.</summary>
+    private string TemplateSettingsOf(int index) => string.Join('\n', (string[])
+    [
+        .. Ports.Select((port, i) => $"Nodes:{i}=127.0.0.1:{port}"),
+        $"NodeId={index + 1}",
+        $"ClientAddress=127.0.0.1:{_clientPorts[index]}",
+        $"ConnectionString=Data Source=node-{index}.db",
+        $"Archive={TemplateService.ArchiveIn(Folder)}",
+    ]);
 
     private string SettingsOf(string host, int index)
     {
@@ -93,6 +116,8 @@ internal sealed class NodeProcesses(ITestOutputHelper output, (string Name, stri
     [AttributeUsage(AttributeTargets.Method)]
     public sealed class ReleaseTheoryAttribute : TheoryAttribute
     {
-        public ReleaseTheoryAttribute() => Skip = string.IsNullOrEmpty(Released) ? $"{Variable} names no build of the release (.ci/released-node makes one)" : null;
+        /// <param name="needs">A library that the release must have.</param>
+        public ReleaseTheoryAttribute(string needs = "Core") =>
+            Skip = ReleaseHas(needs) ? null : $"{Variable} names no build of a release with ActorPhysics.{needs} (.ci/released-node makes one)";
     }
 }

@@ -16,8 +16,18 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
 
     [ReleaseTheory]
     [InlineData("standalone")]
-    [InlineData("akka")]
     public Task The_released_runtime_its_machine_and_its_entities_are_upgraded_under_load(string host) =>
+        RollAsync(host, Released!, ReleaseHasEntities);
+
+    [ReleaseTheory(needs: "AspNetCore")]
+    [InlineData("template")]
+    public Task A_service_with_the_templates_settings_is_upgraded_with_its_report_and_its_archive(string host) =>
+        RollAsync(host, Released!, hasEntities: true);
+
+    [ReleaseTheory]
+    [InlineData("akka")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public Task Nodes_on_a_SQL_journal_and_without_a_direct_link_are_upgraded_under_load(string host) =>
         RollAsync(host, Released!, ReleaseHasEntities);
 
     private static Task<string[]> AskEachAsync(Process[] nodes, string line) => Task.WhenAll(nodes.Select(node => AskAsync(node, line)));
@@ -25,8 +35,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     private async Task RollAsync(string host, string oldProgram, bool hasEntities)
     {
         using NodeProcesses cluster = hasEntities ? new(output, [.. Tallies, ("config", "config")], EntityLoad.Settings) : new(output, Tallies);
-        var entities = new EntityLoad(hasEntities);
+        var entities = new EntityLoad(hasEntities, hasCustomers: host == "template");
         Process[] nodes = [.. cluster.Ports.Select((_, index) => cluster.Start(oldProgram, host, index, version: "1"))];
+        await entities.WaitForArchiveAsync(nodes[0]);
         List<string> outcomes = [];
         for (int index = 0; index < nodes.Length; index++)
         {
@@ -59,6 +70,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         outcomes.AddRange(await AskEachAsync(nodes[1..], "outcomes"));
         await entities.UseEachAsync(nodes[1..]);
         await entities.CheckAsync(nodes[2]);
+        await entities.WaitForArchiveAsync(nodes[2]);
+        await entities.CheckArchiveAsync(cluster.Folder);
 
         // No commit was lost or applied twice, no abort took effect, and both groups saw the same order.
         string[] results = [.. outcomes.SelectMany(line => line.Split(';')).OrderBy(result => result.Length).ThenBy(result => result, StringComparer.Ordinal)];
