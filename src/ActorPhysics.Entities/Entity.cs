@@ -57,7 +57,10 @@ public abstract class Entity
     /// <summary>
     /// Sets a durable timer that fires by the calendar, in place of any other of that name. Times that pass during an outage are skipped.
     /// </summary>
-    /// <param name="cron">Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds.</param>
+    /// <param name="cron">
+    /// Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds. Unlike in crontab, the day of the month and the weekday
+    /// must both match.
+    /// </param>
     /// <param name="timeZone">An IANA id, such as <c>Europe/Berlin</c>, or <c>UTC</c>. Every node must know it.</param>
     /// <param name="message">This entity handles it each time.</param>
     /// <exception cref="ArgumentException">The expression is malformed or never occurs, or the time zone is unknown.</exception>

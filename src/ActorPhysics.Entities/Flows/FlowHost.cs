@@ -24,6 +24,8 @@ internal sealed partial class FlowHost(ILogger? logger)
     /// </summary>
     public bool UsesContexts { get; private init; } = true;
 
+    public ILogger? Logger => logger;
+
     public BlockedHandlers Blocked { get; } = new();
 
     public static FlowHost For(ClientRuntime runtime, EntityTypes types, ILogger? logger) => new(logger)

@@ -128,6 +128,7 @@ internal sealed class Batch(
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause };
             (Outcome outcome, StoredState after) =
                 await known.RunAsync(known.IdOf(owner.Key), State, call.Call.Message, services, now: now).ConfigureAwait(false);
+            runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);
             outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
             outcome.FitTo(MachineVersion, State.Bytes);
             State = after;

@@ -13,7 +13,7 @@ internal static class Calendar
     /// <exception cref="TimeZoneNotFoundException">This node does not know the time zone.</exception>
     public static ulong FindNext(Schedule schedule, ulong after)
     {
-        bool hasSeconds = schedule.Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Length == FieldsWithSeconds;
+        bool hasSeconds = FieldsOf(schedule).Length == FieldsWithSeconds;
         var cron = CronExpression.Parse(schedule.Cron, hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
         TimeZoneInfo zone = TimeZoneInfo.FindSystemTimeZoneById(schedule.TimeZone);
         return (ulong)(cron.GetNextOccurrence(DateTimeOffset.FromUnixTimeMilliseconds((long)after), zone)?.ToUnixTimeMilliseconds() ?? 0);
@@ -33,4 +33,9 @@ internal static class Calendar
             return false;
         }
     }
+
+    /// <summary>Whether it names days of the month and weekdays. As in crontab, a field that begins with a star names none.</summary>
+    public static bool RestrictsBothDays(Schedule schedule) => FieldsOf(schedule) is [.., [not ('*' or '?'), ..], _, [not ('*' or '?'), ..]];
+
+    private static string[] FieldsOf(Schedule schedule) => schedule.Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
 }

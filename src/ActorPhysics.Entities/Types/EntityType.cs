@@ -213,6 +213,7 @@ internal sealed class EntityType
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value)
         {
             Copies = copies,
+            Logger = services.Flows.Logger,
             Cause = message.Context,
             Items = stored.Items ?? EntityItems.None,
         };

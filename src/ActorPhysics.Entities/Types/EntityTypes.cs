@@ -19,6 +19,8 @@ internal sealed class EntityTypes
 
     public IReadOnlyList<EntityType> All => _all;
 
+    public CronWarnings CronWarnings { get; } = new();
+
     /// <summary>In a unit test, the receivers of messages need no registration.</summary>
     public bool AddsOnDemand { get; init; }
 

@@ -6,6 +6,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Types;
 
@@ -41,6 +42,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     /// <summary>Of the message that is handled.</summary>
     public MessageContext? Cause { get; init; }
+
+    public ILogger? Logger { get; init; }
 
     private ulong NowMs => (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
 
@@ -87,7 +90,10 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         catch (TimeZoneNotFoundException fault)
         {
             throw new ArgumentException(
-                $"This machine knows no time zone '{timeZone}'. A container may lack the package tzdata.", nameof(timeZone), fault);
+                $"This machine knows no time zone '{timeZone}'. A container may lack the package tzdata. "
+                + "With InvariantGlobalization, .NET knows only the names of its own operating system.",
+                nameof(timeZone),
+                fault);
         }
 
         Outcome.Timers.Add(new TimerRow
@@ -98,6 +104,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             SetAt = NowMs,
             Schedule = schedule,
         });
+        type.Types.CronWarnings.Check(schedule, type, Logger);
     }
 
     public void Delete()
