@@ -23,7 +23,7 @@ internal sealed class RemoteTls(TlsCredentials credentials, string cluster)
 
     private readonly Regex _nodeName = new(
         $@"\A{string.Join("[0-9]+", credentials.Options.NodeNamePattern.Replace("{cluster}", cluster, StringComparison.Ordinal).Split("{node}").Select(Regex.Escape))}\z",
-        RegexOptions.IgnoreCase | RegexOptions.NonBacktracking);
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
 
     /// <summary>Null unless both Akka.Remote and our transport have TLS on, and Akka has no certificate of its own.</summary>
     /// <exception cref="PhysicsConfigurationException">The settings or the files cannot be used.</exception>

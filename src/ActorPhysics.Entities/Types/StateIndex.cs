@@ -95,7 +95,7 @@ internal sealed class StateIndex
     }
 
     /// <summary>What a build stored that had no name for an enum's value yet; null for any other type.</summary>
-    public byte[]? AsNumber(object value) => _isDirect && value is Enum named ? Encoding.UTF8.GetBytes(named.ToString("D")) : null;
+    public byte[]? AsNumber(object value) => _isDirect && value is Enum named ? Encoding.UTF8.GetBytes(ScalarConverters.NumberOf(named)) : null;
 
     /// <summary>Whether no other JSON than this value's own reads as it, whichever build wrote that.</summary>
     public bool HasOneSpelling(object value) => _isDirect && _item is not StoredBySerializer && value switch
@@ -185,7 +185,7 @@ internal sealed class StateIndex
         }
 
         Enum[] values = [.. Enum.GetValues(_value).Cast<Enum>()];
-        string[] names = [.. values.Select(each => $"{each:D}={each}={SpellingOf(each)}")];
+        string[] names = [.. values.Select(each => $"{ScalarConverters.NumberOf(each)}={each}={SpellingOf(each)}")];
         bool isFlags = _value.IsDefined(typeof(FlagsAttribute));
         int fewest = _isDirect && !isFlags && values.Distinct().Count() == values.Length ? 0 : names.Length;
         return Enumerable.Range(fewest, names.Length - fewest + 1).Reverse().Select(count => $"{isFlags} {string.Join(',', names.Take(count))}");

@@ -33,10 +33,9 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
 
     public RequestRow[] ListRequests() =>
     [
-        .. from each in Requests
+        .. from each in Requests.OrderBy(each => each.Type, StringComparer.Ordinal).ThenBy(each => each.Request, StringComparer.Ordinal)
            group each by (each.Type, each.Request) into same
            let steps = StepsOf(same)
-           orderby same.Key.Type, same.Key.Request
            select new RequestRow(same.Key.Type, same.Key.Request, SummaryOf(steps), [.. steps.Select(CallTallies.CountCalls)]),
     ];
 

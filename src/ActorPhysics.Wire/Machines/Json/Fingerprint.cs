@@ -435,7 +435,7 @@ internal sealed class Fingerprint
                 member.Add((long)(number % long.MaxValue));
                 break;
             case Enum wide when wide.GetTypeCode() is TypeCode.Int64 or TypeCode.UInt64:
-                member.Add(wide.ToString("D"));
+                member.Add(ScalarConverters.NumberOf(wide));
                 break;
             case bool or char or byte or sbyte or short or ushort or int or uint or float or Half or Enum:
                 member.Add(value.GetHashCode());

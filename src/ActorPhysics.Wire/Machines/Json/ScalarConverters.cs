@@ -54,6 +54,9 @@ internal static class ScalarConverters
         _ => false,
     };
 
+    /// <summary>The format "D" of an enum would use the minus sign of the current culture, whatever culture it is given.</summary>
+    public static string NumberOf(Enum value) => Convert.ToDecimal(value, Invariant).ToString(Invariant);
+
     public static string TextOf(Type type, object value) => ((IText)ByType[type]).Format(value);
 
     private static bool HasLoneSurrogate(ReadOnlySpan<char> text)
