@@ -2,15 +2,18 @@
 # dotnet publish ACTORPHYSICS_CLONE/src/ActorPhysics.Cli --os linux --self-contained -p:PublishReadyToRun=false -o deploy/tool
 # docker build -t bank:1 deploy
 FROM debian:12-slim
+# Cultures need ICU, time zones need tzdata, and database clients load Kerberos. .NET keeps keys and certificates in the user's home.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates libssl3 libstdc++6 \
+    && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 libicu72 libssl3 libstdc++6 tzdata \
     && rm -rf /var/lib/apt/lists/* \
+    && groupadd --gid 1654 app \
+    && useradd --uid 1654 --gid 1654 --create-home app \
     && install -d -o 1654 -g 1654 /data
 WORKDIR /app
 COPY tool /tool
 COPY app .
 ENV PATH="/tool:$PATH"
-ENV ASPNETCORE_HTTP_PORTS=8080
+ENV ASPNETCORE_HTTP_PORTS=8080 DOTNET_RUNNING_IN_CONTAINER=true
 #if (!postgres)
 ENV Physics__ConnectionString="Data Source=/data/node.db"
 #endif
