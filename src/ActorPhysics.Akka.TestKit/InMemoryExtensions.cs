@@ -34,8 +34,24 @@ public static class InMemoryExtensions
                 provider.GetRequiredService<InMemoryNode>().Configure(() => (AkkaConfigurationBuilder)configure(provider)));
         }
 
-        return time is null ? services : services.RemoveAll<TimeProvider>().AddSingleton(time);
+        if (time is null)
+        {
+            return services;
+        }
+
+        if (!services.Any(service => service.ServiceType == typeof(TimeProvider) && !service.IsKeyedService))
+        {
+            services.AddSingleton<ParityCheck.ClockOfTestOnly>();
+        }
+
+        return services.RemoveAll<TimeProvider>().AddSingleton(time);
     }
+
+    /// <summary>
+    /// Fails the start of the node of <see cref="UseActorPhysicsInMemory"/> if the test supplies what the application would lack on a real node,
+    /// such as a destination. Without this call, that is logged as a warning.
+    /// </summary>
+    public static IServiceCollection RequireNodeParity(this IServiceCollection services) => services.AddSingleton<ParityCheck.Required>();
 
     /// <summary>
     /// Gives the node of <see cref="UseActorPhysicsInMemory"/> stand-ins. Each replaces the application's whole destination of that name, but keeps

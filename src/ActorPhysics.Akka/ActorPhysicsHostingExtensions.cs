@@ -13,6 +13,7 @@ using Akka.Hosting;
 using Akka.Persistence.Sql.Config;
 using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
 namespace ActorPhysics.Akka;
@@ -81,9 +82,15 @@ public static class ActorPhysicsHostingExtensions
         return builder.StartActors((system, registry) => StartAsync(system, registry, hosted.Options, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));
     }
 
-    /// <summary>Lets dependency injection supply the node's <see cref="EntityClient"/>. Akka.Hosting's own callback runs too late to add a service.</summary>
-    public static IServiceCollection AddEntityClient(this IServiceCollection services) =>
-        services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
+    /// <summary>
+    /// Lets dependency injection supply the node's <see cref="EntityClient"/>, and the system's <see cref="TimeProvider"/> unless one is registered.
+    /// Akka.Hosting's own callback runs too late to add a service.
+    /// </summary>
+    public static IServiceCollection AddEntityClient(this IServiceCollection services)
+    {
+        services.TryAddSingleton(TimeProvider.System);
+        return services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
+    }
 
     private static async Task StartAsync(ActorSystem system, IActorRegistry registry, ActorPhysicsOptions options, bool formsCluster)
     {

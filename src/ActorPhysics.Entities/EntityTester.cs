@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
@@ -22,15 +23,21 @@ public sealed class EntityTester<TEntity, TState>
     private readonly List<object> _events = [];
     private readonly List<CallOptions> _callOptions = [];
     private readonly List<string> _cancelled = [];
+    private readonly TesterItems _items = new();
     private readonly HandlerServices _services;
     private readonly string _id;
     private ByteString _stored = ByteString.Empty;
-    private EntityItems? _items;
 
     /// <param name="services">For the entity's constructor. A <see cref="TimeProvider"/> there reads the virtual time.</param>
     /// <param name="start">Midnight UTC on 1 January 2030 by default.</param>
     public EntityTester(string id = "test", IServiceProvider? services = null, DateTimeOffset? start = null) =>
         (_id, _services, Now) = (Names.RequireId(id), new HandlerServices(services, new VirtualClock(this)), start ?? new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+
+    /// <summary>
+    /// Hides the test's async locals from the handlers, as a node hides those of a caller, such as its culture and its <c>HttpContext</c>.
+    /// <see cref="RequestValues"/> still arrive.
+    /// </summary>
+    public bool RequiresNodeParity { get; init; }
 
     public DateTimeOffset Now { get; private set; }
 
@@ -130,21 +137,20 @@ public sealed class EntityTester<TEntity, TState>
         return message;
     }
 
-    /// <summary>Nothing is stored here, so the edits are all that a collection has.</summary>
     private IEnumerable<(ByteString Key, T Value)> ItemsOf<T>(string name, bool isList) =>
         _type.Collections.GetValueOrDefault(name) is { } declared && declared.IsList == isList && declared.Codec.Type == typeof(T)
-            ? (_items?.Find(name)?.Edits ?? [])
-                .Where(item => !item.Value.IsEmpty)
-                .Select(item => (item.Key, (T)declared.Codec.Decode(item.Value.Span)!))
+            ? _items.Of(name).Select(item => (item.Key, (T)declared.Codec.Decode(item.Value.Span)!))
             : throw new ArgumentException(
                 $"{typeof(TEntity).Name} declares no {(isList ? "list" : "map")} '{name}' of {typeof(T).Name}.", nameof(name));
 
     private async Task<CallReply> RunAsync(Message message, TimerRow? fired, HandlerCause cause = HandlerCause.Client)
     {
         var copies = new HandlerRecord();
-        var stored = new StoredState(_stored, Items: _items);
-        (Outcome outcome, (_stored, _, _items)) =
-            await _type.RunAsync(_id, stored, message, _services with { Cause = cause }, copies).ConfigureAwait(false);
+        var stored = new StoredState(_stored, Items: _items.Open());
+        Task<(Outcome, StoredState)> HandleAsync() => _type.RunAsync(_id, stored, message, _services with { Cause = cause }, copies).AsTask();
+        (Outcome outcome, StoredState after) = await (RequiresNodeParity ? EmptyContext.RunAsync(HandleAsync) : HandleAsync()).ConfigureAwait(false);
+        _stored = after.Bytes;
+        _items.Apply(outcome);
         if (outcome.Erases)
         {
             _events.Clear();

@@ -68,6 +68,27 @@ public sealed class FakeClockTests
         Assert.Null(await app.Entities.States<DiaryState>().GetAsync("anna"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_idempotency_key_lasts_exactly_as_long_as_a_node_promises(bool inTransaction)
+    {
+        await using DiaryApp app = await DiaryApp.StartAsync();
+        foreach (Note note in (Note[])[new("same"), new("same"), new("other")])
+        {
+            await SendAsync(note);
+            app.Time.Advance(Day);
+            await SendAsync(note);
+            app.Time.Advance(Tick);
+        }
+
+        Assert.Equal([Start, Start + Day + Tick, Start + (2 * (Day + Tick))], (await app.EntriesAsync("anna")).Select(entry => entry.At));
+
+        Task SendAsync(Note note) => inTransaction
+            ? app.Entities.TransactAsync("key", note, transaction => transaction.Get<Diary>("anna").AskAsync(note))
+            : app["anna"].AskAsync(note, "key");
+    }
+
     [Fact]
     public async Task A_call_is_retried_when_the_clock_has_passed_its_backoff()
     {

@@ -64,7 +64,11 @@ public sealed class StateMachineDefinition
     internal IReadOnlyList<string> DroppedMembers { get; private set; } = [];
 
     /// <summary>Whether it ships with ActorPhysics, so that no deployment of an application changes it.</summary>
-    internal bool IsBuiltIn => Array.Exists(StateMachineRegistry.BuiltIns, builtIn => ReferenceEquals(builtIn._create, _create));
+    internal bool IsBuiltIn
+    {
+        get => field || Array.Exists(StateMachineRegistry.BuiltIns, builtIn => ReferenceEquals(builtIn._create, _create));
+        init;
+    }
 
     internal SnapshotVerifier Verifier => _verifier.Value;
 

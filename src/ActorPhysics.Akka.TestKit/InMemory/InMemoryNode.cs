@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Nodes;
@@ -25,13 +27,15 @@ internal sealed class InMemoryNode(IServiceProvider services)
         AkkaConfigurationBuilder builder = OptionsOverride.During(InMemorySettings.OverrideOptions, configure);
         HostedNode hosted = builder.Setups.OfType<HostedNode>().FirstOrDefault()
             ?? throw new InvalidOperationException("UseActorPhysicsInMemory needs an application that calls WithActorPhysics in AddAkka.");
+        string[] machinesOnDisk = InMemorySettings.MachinesOnDisk(builder.Configuration.Value);
         InMemorySettings.OverrideHocon(builder, hasEntities: hosted.Options.EntityActors.Count > 0);
         InMemoryRemoting.Configure(builder);
         hosted.FormsCluster = false;
 
         PhysicsSetup application = builder.Setups.OfType<PhysicsSetup>().Single();
         builder.Setups.RemoveWhere(setup => setup is PhysicsSetup or DatabaseSetup);
-        return builder.AddSetup(SetupFrom(application)).StartActors((system, _) => new NodeStart().RunAsync(system.GetActorPhysics()));
+        var parity = new ParityCheck(services, application, machinesOnDisk);
+        return builder.AddSetup(SetupFrom(application, parity)).StartActors((system, _) => new NodeStart().RunAsync(system.GetActorPhysics()));
     }
 
     /// <summary>Runs on the node's loop.</summary>
@@ -53,7 +57,16 @@ internal sealed class InMemoryNode(IServiceProvider services)
         return taken;
     }
 
-    private PhysicsSetup SetupFrom(PhysicsSetup application) => new(application.Machines)
+    private static void ExpireKeysBy(TimeProvider time, StateMachineRegistry machines)
+    {
+        // The application may use the name for a machine of its own.
+        if (machines.TryGet(EntityMachine.Definition.Name, out StateMachineDefinition? machine) && machine == EntityMachine.Definition)
+        {
+            machines.Add(EntityMachine.OnTestClock(() => (ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds())));
+        }
+    }
+
+    private PhysicsSetup SetupFrom(PhysicsSetup application, ParityCheck parity) => new(application.Machines)
     {
         IsInMemory = true,
         Time = services.GetService<TimeProvider>() is { } time && time != TimeProvider.System ? new TestTime(time) : TimeProvider.System,
@@ -67,6 +80,8 @@ internal sealed class InMemoryNode(IServiceProvider services)
         Complete = (setup, system) =>
         {
             application.Complete?.Invoke(application, system);
+            parity.Run(PhysicsSettings.Read(system.Settings.Config));
+            ExpireKeysBy(setup.Time, setup.Machines);
             Destinations.Fill(setup.Effects, [application.Effects, .. services.GetServices<StandIns>().Select(each => each.Deliverers)]);
             InMemoryRemoting.JoinItself(system);
         },

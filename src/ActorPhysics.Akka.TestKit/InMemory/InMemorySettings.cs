@@ -100,6 +100,18 @@ internal static class InMemorySettings
         }
     }
 
+    /// <summary>Call it before <see cref="OverrideHocon"/>.</summary>
+    public static string[] MachinesOnDisk(Config application)
+    {
+        return [.. Of("groups", "group-defaults").Union(Of("spaces", "space-defaults"), StringComparer.Ordinal)];
+
+        IEnumerable<string> Of(string list, string defaults) => ItemsOf(application, list)
+            .Select(item => item.WithFallback(application.GetConfig($"{PhysicsSettings.SectionName}.{defaults}") ?? Config.Empty))
+            .Where(item => item.GetString("storage") == "disk" && item.GetString("mode") != "causal")
+            .Select(item => item.GetString("machine", "kv"))
+            .Where(machine => machine != Hosting.Configuration.ConfigSettings.MachineName);
+    }
+
     private static Config[] ItemsOf(Config config, string list) =>
         [.. config.GetValue($"{PhysicsSettings.SectionName}.{list}")?.GetArray().Select(item => item.ToConfig()) ?? []];
 

@@ -16,6 +16,8 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
 
     private delegate Task<DeliveryResult> Route(EffectDelivery delivery, CancellationToken cancellation);
 
+    public IEnumerable<Type> Requests => _routes.Keys;
+
     public static ServiceRoutes Of(EffectDeliverers effects, string destination)
     {
         if (!effects.TryGet(destination, out IEffectDeliverer? deliverer))

@@ -12,7 +12,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Actors.StateMachines.Entities;
 
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
-internal sealed class EntityMachine(StateStore store)
+internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = null)
     : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
         IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine
 {
@@ -25,7 +25,7 @@ internal sealed class EntityMachine(StateStore store)
     public static StateMachineDefinition Definition { get; } =
         StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.EventsVersion, store => new EntityMachine(store));
 
-    public EntityTables Tables => _tables ??= new EntityTables(store);
+    public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 
     public long? SizeBytes => store.SizeBytes;
 
@@ -36,6 +36,18 @@ internal sealed class EntityMachine(StateStore store)
         && Tables.DroppedCollections.Earliest == ulong.MaxValue && Tables.Erasures.Earliest == ulong.MaxValue
         ? new LogTime(Math.Min(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest), ClockReturn.CheckTime(Tables.Catalog)))
         : default;
+
+    /// <summary>
+    /// The horizon takes a jump of the clock for an outage, so a test would never see an idempotency key expire. With a test's clock, in Unix
+    /// milliseconds, keys expire by that instead. Replicas would disagree about it, so it is only for a sole node in memory.
+    /// </summary>
+    public static StateMachineDefinition OnTestClock(Func<ulong> clock) =>
+        new(Definition.Name, Definition.Version, () => new EntityMachine(new StateStore(), clock))
+        {
+            CreateOnStore = store => new EntityMachine(store, clock),
+            VerifiesSnapshots = false,
+            IsBuiltIn = true,
+        };
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
@@ -168,7 +180,7 @@ internal sealed class EntityMachine(StateStore store)
     public IReplicatedStateMachine Fork()
     {
         StateStore fork = store.Fork();
-        return new EntityMachine(fork) { _tables = new EntityTables(fork, Tables) };
+        return new EntityMachine(fork, testClock) { _tables = new EntityTables(fork, Tables) { TestClock = testClock } };
     }
 
     public string? ObjectionIn(ReadOnlySpan<byte> command, ReadOnlySpan<byte> result) => result is [(byte)Verdict.Done] ? null : "The entity has changed.";

@@ -19,7 +19,7 @@ internal static class EntityQueries
     {
         Operation.Load => WithoutCallers(tables.RowOf(request.Key.Span), key: []),
         Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
-        Operation.Receipt => tables.Find(EntityKeys.Owned(EntityTable.Receipts, request.Key.Span, request.Receipt.Span), Receipt.Parser) ?? new Receipt(),
+        Operation.Receipt => Receipts.Find(tables, request.Key.Span, request.Receipt.Span) ?? new Receipt(),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.CountAt => Count(tables, request.CountAt),
         Operation.History => EventRows.ReadHistory(tables, request.Key.Span, request.History),

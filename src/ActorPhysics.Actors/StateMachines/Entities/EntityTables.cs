@@ -69,6 +69,9 @@ internal sealed class EntityTables
     /// </summary>
     public ulong Horizon { get; private set; }
 
+    /// <inheritdoc cref="EntityMachine.OnTestClock"/>
+    public Func<ulong>? TestClock { get; init; }
+
     public long FeedBytes { get; set; }
 
     public ulong Tick(LogTime now) => Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);

@@ -30,7 +30,7 @@ internal static class Receipts
             }
         }
 
-        if (!origin.Receipt.IsEmpty && tables.Find(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), Receipt.Parser) is { } receipt)
+        if (!origin.Receipt.IsEmpty && Find(tables, entity, origin.Receipt.Span) is { } receipt)
         {
             isOtherRequest = receipt.Fingerprint != origin.Fingerprint;
             return receipt.Reply;
@@ -43,6 +43,14 @@ internal static class Receipts
             : null;
     }
 
+    /// <summary>The receipt of an idempotency key or a message; null if there is none.</summary>
+    public static Receipt? Find(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> name)
+    {
+        Receipt? receipt = tables.Find(EntityKeys.Owned(EntityTable.Receipts, entity, name), Receipt.Parser);
+        bool hasExpiredInTest = receipt is { KeptThrough: > 0 } && tables.TestClock?.Invoke() > receipt.KeptThrough;
+        return hasExpiredInTest ? null : receipt;
+    }
+
     public static void Record(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, CallReply reply, in ApplyContext context)
     {
         LogTime now = context.Time;
@@ -53,8 +61,10 @@ internal static class Receipts
             long before = tables.Store.Count;
             ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && Erasures.HasData(reply) ? tables.Clock : 0;
             var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
+            bool isMessage = origin.Receipt[0] == 'm';
+            receipt.KeptThrough = tables.TestClock is not null && !isMessage ? now.UnixMilliseconds + KeyLifetimeMs : 0;
             tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), receipt);
-            if (tables.Store.Count > before)
+            if (tables.Store.Count > before && receipt.KeptThrough == 0)
             {
                 tables.Sweeps.Add(EntityKeys.Timed(EntityTable.Sweeps, Math.Max(origin.SentAt, now.UnixMilliseconds) + KeyLifetimeMs + 1, entity, origin.Receipt.Span));
             }

@@ -8,7 +8,7 @@ public sealed class AccountTests
     [Fact]
     public async Task An_account_cannot_be_overdrawn()
     {
-        var account = new EntityTester<Account, AccountState>("anna");
+        var account = new EntityTester<Account, AccountState>("anna") { RequiresNodeParity = true };
         await account.AskAsync(new Deposit("anna", 500));
 
         await Assert.ThrowsAsync<RefusedException>(() => account.AskAsync(new Withdraw(501)));

@@ -12,7 +12,7 @@ public sealed class ServiceTests
     {
         var time = new FakeTimeProvider();
         await using var factory = new WebApplicationFactory<Program>();
-        var app = factory.WithWebHostBuilder(web => web.ConfigureServices(services => services.UseActorPhysicsInMemory(time)));
+        var app = factory.WithWebHostBuilder(web => web.ConfigureServices(services => services.UseActorPhysicsInMemory(time).RequireNodeParity()));
         using HttpClient http = app.CreateClient();
         (await http.PostAsJsonAsync("/deposits", new Deposit("anna", 500))).EnsureSuccessStatusCode();
         (await http.PostAsJsonAsync("/transfers", new { from = "anna", to = "ben", cents = 200 })).EnsureSuccessStatusCode();
