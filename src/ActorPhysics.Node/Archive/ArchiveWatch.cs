@@ -22,6 +22,9 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
 
     private MonotonicTime? _startedAt;
     private MonotonicTime? _advancedAt;
+
+    // Whether the last restore point was new when this node heard of it, so that its age needs no time of day.
+    private bool _wasHeardAtOnce;
     private bool _isReported;
     private LogTime _reportedGap;
 
@@ -30,13 +33,21 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     /// <summary>Whether this node is to write the archive: it leads the config group, or the first group if there is none.</summary>
     public bool IsResponsible => !node.IsStopping && node.Replicas.Find(LeadingGroup)?.Leading is not null;
 
-    /// <summary>Of the last restore point; the time since the node started if it knows none. A wrong clock cannot keep it from growing.</summary>
+    /// <summary>
+    /// Of the last restore point; the time since the node started if it knows none. A wrong clock can neither keep it from growing, nor age a backup
+    /// that works.
+    /// </summary>
     public TimeSpan Age
     {
         get
         {
             TimeSpan sinceNews = node.Loop.Now.Since(_advancedAt ?? _startedAt ?? node.Loop.Now);
-            TimeSpan byClock = Status.Restorable == default ? TimeSpan.Zero : ArchiveTime.Between(Status.Restorable, node.Clock.WallTime);
+            if (_wasHeardAtOnce || Status.Restorable == default || !node.Clock.IsAgreed)
+            {
+                return sinceNews;
+            }
+
+            TimeSpan byClock = ArchiveTime.Between(Status.Restorable, node.Clock.WallTime);
             return byClock > sinceNews ? byClock : sinceNews;
         }
     }
@@ -78,9 +89,14 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
             }
         }
 
-        // An archiver that has just taken over knows nothing while the store fails.
         ArchiveStatus heard = notice.Archive ?? Status;
-        _advancedAt = heard.Restorable != default && heard.Restorable != Status.Restorable ? node.Loop.Now : _advancedAt;
+        if (heard.Restorable != default && heard.Restorable != Status.Restorable)
+        {
+            _advancedAt = node.Loop.Now;
+            _wasHeardAtOnce = heard is { Trouble: "", LastGap: not { IsOpen: true } };
+        }
+
+        // An archiver that has just taken over knows nothing while the store fails.
         Status = heard.Restorable == default && heard.Trouble.Length > 0 ? heard with { Restorable = Status.Restorable } : heard;
         Report();
     }
