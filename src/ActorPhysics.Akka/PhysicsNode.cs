@@ -93,7 +93,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _client = new SystemClient(system, Settings, _actor, clock);
         client.SetResult(Client);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
-        _archive = ArchiveWatch.IsWanted(Settings.Options) ? new ArchiveHost(Settings.Options.Archive, Client, WithArchiveWatchAsync) : null;
+        string? data = Settings.Wal?.Folder ?? Settings.SqliteJournal?.FilePath;
+        _archive = ArchiveWatch.IsWanted(Settings.Options) ? new ArchiveHost(Settings.Options, data, Client, WithArchiveWatchAsync) : null;
         _ = CloseClientAsync();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
         CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);

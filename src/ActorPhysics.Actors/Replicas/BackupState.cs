@@ -6,6 +6,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Log;
+using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Commands;
 using Google.Protobuf;
@@ -31,6 +32,16 @@ internal static class BackupState
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(8), end.Incarnation.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(16), end.Index.Value);
         return header;
+    }
+
+    /// <summary>What follows a point's entries in a section, to have the replay compare its digest with that point's.</summary>
+    public static byte[] CheckOf(BackupGroup group, ulong point)
+    {
+        var log = new ArchivedLog { Check = new() { Index = group.Index.Value, Digest = group.Digest, Point = point } };
+        byte[] framed = new byte[sizeof(int) + log.CalculateSize()];
+        BinaryPrimitives.WriteInt32LittleEndian(framed, framed.Length - sizeof(int));
+        log.WriteTo(framed.AsSpan(sizeof(int)));
+        return framed;
     }
 
     /// <summary>The machine's name, unchecked; null if the section holds no replicated state.</summary>
@@ -89,6 +100,12 @@ internal static class BackupState
             foreach (ArchivedLog.Types.Entry entry in log.Entries.Where(entry => entry.Index > state.Applied.Index.Value))
             {
                 Apply(state, entry, results, check);
+            }
+
+            if (log.Check is { } due && state.Definition.IsBuiltIn && due.Index == state.Applied.Index.Value && due.Digest != state.Digest.Value)
+            {
+                throw new InvalidDataException($"The object '{ArchiveNames.Point(due.Point)}' does not continue those before it: "
+                    + $"group {state.Applied.Group.Value} has another history there. Restore an earlier time, or one after the next base.");
             }
         }
     }

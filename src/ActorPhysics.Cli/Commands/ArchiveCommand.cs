@@ -1,13 +1,15 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Archive;
 using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Archive;
 
 namespace ActorPhysics.Cli.Commands;
 
-/// <summary>Shows to which times an archive of continuous backup can restore. It needs no running cluster.</summary>
+/// <summary>Shows to which times an archive of continuous backup can restore, or hands it to another copy of its cluster.</summary>
 internal static class ArchiveCommand
 {
     public static Command Create()
@@ -15,7 +17,13 @@ internal static class ArchiveCommand
         var address = new Argument<string>("address") { Description = "The value of the option Archive." };
         Option<bool> json = JsonText.Option();
         const string Description = "Show to which times continuous backup can restore. Example: actorphysics archive s3://backups/shop";
-        var command = new Command("archive", Description) { address, json };
+        var takeOver = new Option<bool>("--take-over")
+        {
+            Description = "Let the cluster at --nodes go on with an archive that a copy of it has written, or that is newer than its disks.",
+        };
+        var access = new ClusterAccess();
+        var command = new Command("archive", Description) { address, takeOver, json };
+        access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
             using IArchiveStore store = ArchiveStores.Open(parsed.GetRequiredValue(address));
@@ -26,7 +34,14 @@ internal static class ArchiveCommand
                 throw new InvalidDataException($"The archive '{store.Location}' has no restore point.");
             }
 
-            string cluster = tail.Last?.Manifest.Cluster ?? "";
+            if (parsed.GetValue(takeOver))
+            {
+                await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+                await TakeOverAsync(client, store, cancellation);
+                tail = await ArchiveTail.ReadAsync(archive);
+            }
+
+            string cluster = tail.LastWhole?.Manifest.Cluster ?? "";
             if (parsed.GetValue(json))
             {
                 JsonText.Print(JsonOf(cluster, tail));
@@ -41,9 +56,20 @@ internal static class ArchiveCommand
         return command;
     }
 
+    private static async Task TakeOverAsync(ActorPhysicsClient client, IArchiveStore store, CancellationToken cancellation)
+    {
+        var usual = new ArchiveSettings();
+        var policy = new ArchivePolicy(usual.Interval, usual.BaseInterval, usual.Retention);
+        var archiver = new Archiver(client, store, policy, new() { Name = $"an operator on {Environment.MachineName}" }, cancellation);
+        await Console.Error.WriteLineAsync(await archiver.TakeOverAsync()
+            ? "The cluster has taken the archive over. It is backed up once it has stored a new base, which 'actorphysics health' shows."
+            : "The archive has this cluster's history already. Nothing was changed.");
+    }
+
     private static JsonObject JsonOf(string cluster, ArchiveTail tail) => new()
     {
         ["cluster"] = cluster,
+        ["writer"] = tail.LastWhole?.Writer?.Name,
         ["earliest"] = ArchiveTime.Text(tail.Bases[0].TakenAt),
         ["latest"] = ArchiveTime.Text(tail.Restorable),
         ["bases"] = JsonText.ArrayOf(tail.Bases, each => ArchiveTime.Text(each.TakenAt)),
@@ -69,9 +95,14 @@ internal static class ArchiveCommand
             Console.WriteLine($"base: {ArchiveTime.Text(each.TakenAt)}");
         }
 
+        if (tail.LastWhole?.Writer is { } writer)
+        {
+            Console.WriteLine($"written by: {TerminalText.Escape(writer.Name)}");
+        }
+
         if ((tail.MissingPoint ?? (tail.Last is null ? tail.Number : null)) is { } point)
         {
-            Console.WriteLine($"warning: the object '{ArchiveNames.Point(point)}' is damaged or missing");
+            Console.WriteLine($"warning: the object '{ArchiveNames.Point(point)}' is damaged or missing, or is another cluster's");
         }
     }
 }

@@ -15,6 +15,10 @@ namespace ActorPhysics.Client.Archive;
 internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableArray<BaseName> Bases, long BaseBytes)
 {
     private const int MaxGaps = 32;
+    private const int MaxPointsTried = 16;
+
+    /// <summary>The last point, or else the latest before it that can be read.</summary>
+    public RestorePoint? LastWhole { get => Last ?? field; init; }
 
     /// <summary>A point after the newest base that is gone, so that the later ones need a new base; null if none is.</summary>
     public ulong? MissingPoint { get; init; }
@@ -36,19 +40,28 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
 
     public static async Task<ArchiveTail> ReadAsync(ArchiveObjects archive)
     {
+        ArchiveOwner? owner = await archive.FindOwnerAsync().ConfigureAwait(false);
         List<BaseName> bases = await archive.ListBasesAsync().ConfigureAwait(false);
         ulong after = bases.LastOrDefault().After;
         ArchivedBytes? newest = null;
-        while (bases.Count > 0 && (newest = await FindWholeAsync(archive, bases[^1]).ConfigureAwait(false)) is null)
+        while (bases.Count > 0 && (newest = await FindWholeAsync(archive, bases[^1], owner).ConfigureAwait(false)) is null)
         {
             bases.RemoveAt(bases.Count - 1);
         }
 
         List<ulong> points = await archive.ListLastPointsAsync(bases).ConfigureAwait(false);
-        ulong number = Math.Max(after, points.LastOrDefault());
-        RestorePoint? last = number == 0 ? null : await OrNullAsync(archive.ReadPointAsync(number)).ConfigureAwait(false);
-        return new ArchiveTail(number, last, [.. bases], newest?.Length ?? 0)
+
+        // A number that a base names is never used again, even if its point is gone.
+        ulong number = Math.Max(Math.Max(after, points.LastOrDefault()), newest?.Link?.LaterPoint ?? 0);
+        RestorePoint? whole = null;
+        foreach (ulong tried in points.Prepend(bases.LastOrDefault().After).Where(each => each > 0).Reverse().Take(MaxPointsTried))
         {
+            whole ??= await archive.FindPointAsync(tried, owner).ConfigureAwait(false);
+        }
+
+        return new ArchiveTail(number, whole?.Number == number ? whole : null, [.. bases], newest?.Length ?? 0)
+        {
+            LastWhole = whole,
             MissingPoint = bases is [.., BaseName start] ? FirstMissing(points, start.After) : null,
         };
     }
@@ -77,25 +90,8 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         return new RestorePoint(Number + 1, cut, Last is null || obstacle is not null ? Number + 1 : Last.Since, logs, gaps)
         {
             Deployed = Last is null || HasOtherBuilds(Last.Manifest, cut) ? Number + 1 : Last.Deployed,
+            Previous = Last?.Id ?? 0,
         };
-    }
-
-    /// <summary>Takes an empty archive for a cluster.</summary>
-    /// <exception cref="InvalidDataException">The archive is another cluster's.</exception>
-    public static async Task ClaimAsync(ArchiveObjects archive, ArchiveOwner own)
-    {
-        ArchiveOwner owner = await archive.FindAsync(ArchiveNames.Owner).ConfigureAwait(false) is { } stored
-            ? ArchiveOwner.Parser.ParseFrom(stored)
-            : await archive.CreateOrReadAsync(ArchiveNames.Owner, own, ArchiveOwner.Parser).ConfigureAwait(false);
-        if (owner.Equals(own))
-        {
-            return;
-        }
-
-        string whose = owner.Cluster != own.Cluster ? $"the cluster '{owner.Cluster}'"
-            : owner.Incarnation != own.Incarnation ? $"'{owner.Cluster}' as it was before a forced recovery, or to another cluster of that id"
-            : $"another cluster with the id '{owner.Cluster}', or to this one before it lost its disks";
-        throw new InvalidDataException($"The archive belongs to {whose}. Nothing is written to it: restore from it, or set an empty one.");
     }
 
     private static bool HasOtherBuilds(BackupManifest earlier, BackupManifest later) => earlier.Groups
@@ -108,23 +104,11 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         return present < (ulong)points.Count ? after + 1 + present : null;
     }
 
-    /// <summary>Null if the base lacks a part. Their contents are checked only by a restore.</summary>
-    private static async Task<ArchivedBytes?> FindWholeAsync(ArchiveObjects archive, BaseName name) =>
-        await OrNullAsync(archive.ReadBaseAsync(name)).ConfigureAwait(false) is { } file
+    /// <summary>Null if the base is another cluster's, or lacks a part. Their contents are checked only by a restore.</summary>
+    private static async Task<ArchivedBytes?> FindWholeAsync(ArchiveObjects archive, BaseName name, ArchiveOwner? owner) =>
+        await archive.FindWholeAsync(name.ToString(), ArchivedBytes.Parser).ConfigureAwait(false) is { } file
+        && !ArchiveOwners.Differ(owner, file.Link?.Owner)
         && (file.Parts == 0 || (await archive.ListAsync(file.Folder).ConfigureAwait(false)).Count >= file.Parts)
             ? file
             : null;
-
-    private static async Task<T?> OrNullAsync<T>(Task<T> read)
-        where T : class
-    {
-        try
-        {
-            return await read.ConfigureAwait(false);
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
 }

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
+using ArchiveWriter = ActorPhysics.Wire.Protos.ArchiveWriter;
 
 namespace ActorPhysics.Client.Archive;
 
@@ -15,6 +16,7 @@ internal sealed class Archiver
 {
     private const uint FirstPauseMs = 200;
     private const uint MaxPauseMs = 1600;
+    private const int TakeOverAttempts = 20;
 
     // Cuts hold writes back for at most a fifth of the time.
     private const int RestPerPause = 4;
@@ -24,7 +26,9 @@ internal sealed class Archiver
     private readonly ArchiveObjects _archive;
     private readonly ArchivePolicy _policy;
     private readonly CancellationToken _cancellation;
+    private readonly ArchiveWriter _self;
     private readonly BaseWriter _bases;
+    private readonly ArchiveClaim _claim;
     private readonly TaskCompletionSource _hurry = new();
     private readonly TaskCompletionSource _hurried = new();
 
@@ -32,16 +36,20 @@ internal sealed class Archiver
     private ArchiveTail? _tail;
     private long _tailReadAt;
     private long _pointStoredAt;
+    private ulong _ownPointId;
+    private bool _isRefused;
     private uint _pauseMs = FirstPauseMs;
     private TimeSpan _leastRest;
     private ArchiveStatus _status = ArchiveStatus.Unknown;
 
-    public Archiver(ActorPhysicsClient client, IArchiveStore store, ArchivePolicy policy, CancellationToken cancellation)
+    public Archiver(ActorPhysicsClient client, IArchiveStore store, ArchivePolicy policy, ArchiveWriter self, CancellationToken cancellation)
     {
         _client = client;
         _archive = new ArchiveObjects(store, cancellation);
         _policy = policy;
         _cancellation = cancellation;
+        _self = self;
+        _claim = new ArchiveClaim(client.Options, _archive, self, policy.Interval);
         _bases = new BaseWriter(client, _archive, policy, cancellation);
     }
 
@@ -63,6 +71,10 @@ internal sealed class Archiver
                 if (await isResponsible().ConfigureAwait(false))
                 {
                     rest = await RunRoundAsync().ConfigureAwait(false);
+                }
+                else if (_bases.IsUploaded)
+                {
+                    await FinishBaseAsync().ConfigureAwait(false);
                 }
                 else
                 {
@@ -92,13 +104,77 @@ internal sealed class Archiver
         return _hurried.Task;
     }
 
-    /// <summary>The config group lasts as long as the cluster, and its lineage is drawn at random when it is founded.</summary>
-    private static ArchiveOwner OwnerOf(ClusterCut cut)
+    /// <summary>
+    /// Makes the archive that of this archiver's cluster, which a copy of it has written. It stores a break, which only this cluster can continue.
+    /// </summary>
+    /// <returns>False if the cluster continues the archive as it is.</returns>
+    /// <exception cref="InvalidDataException">The archive is that of a cluster with another founding.</exception>
+    public async Task<bool> TakeOverAsync()
     {
-        BackupGroup first = cut.Groups.First(group => cut.ConfigGroup == default || group.Id == cut.ConfigGroup);
-        return first.Lineage != 0
-            ? new ArchiveOwner { Cluster = cut.Cluster, Incarnation = first.Incarnation.Value, Lineage = first.Lineage }
-            : throw new RequestTimedOutException($"Not all members of group {first.Id.Value} have confirmed its founding.");
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                var cut = new ClusterCut(_client, _cancellation) { PositionsOnly = true };
+                await DescribeAsync(cut).ConfigureAwait(false);
+                ArchiveTail tail = await ReadTailAsync(cut).ConfigureAwait(false);
+                BackupManifest own = await CutAsync(cut).ConfigureAwait(false);
+                if (!await HasForkedAsync(cut, tail, own).ConfigureAwait(false))
+                {
+                    return false;
+                }
+
+                // The other cluster may be storing points all the time.
+                tail = await ArchiveTail.ReadAsync(_archive).ConfigureAwait(false);
+                const string Reason = "another copy of the cluster took the archive over, and earlier times have the data of the former writer";
+                await CreateAsync(tail.Next(own, new(), Reason, trouble: null)).ConfigureAwait(false);
+                return true;
+            }
+            catch (Exception fault) when (ClusterCut.IsTransient(fault) && attempt < TakeOverAttempts)
+            {
+                await _client.Options.Runtime.DelayAsync(RetryDelay, Clock, _cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private static BackupManifest ManifestOf(ClusterCut cut) => new(cut.Cluster, cut.ConfigGroup, [.. cut.Groups]);
+
+    private static async Task DescribeAsync(ClusterCut cut)
+    {
+        if (!await cut.DescribeAsync().ConfigureAwait(false))
+        {
+            throw new RequestTimedOutException(cut.Trouble);
+        }
+    }
+
+    /// <summary>What the replicas may trim. The leading group keeps its last entry, by which the next archiver recognizes its own history.</summary>
+    private static IEnumerable<LogMark> MarksOf(BackupManifest archived)
+    {
+        BackupGroup leading = ArchiveOwners.LeadingGroupOf(archived);
+        return archived.Groups.Select(group =>
+            group.Id == leading.Id && group.HasLog ? group.Mark with { Index = group.Index.Previous, EntryHash = 0 } : group.Mark);
+    }
+
+    private bool HasWrittenLast(ArchiveTail tail) => tail.Last?.Id == _ownPointId;
+
+    /// <summary>A base that took hours is not lost to an election.</summary>
+    private async Task FinishBaseAsync()
+    {
+        try
+        {
+            var cut = new ClusterCut(_client, _cancellation) { PositionsOnly = true };
+            await DescribeAsync(cut).ConfigureAwait(false);
+            await StorePointAsync(cut, await ReadTailAsync(cut).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (!_cancellation.IsCancellationRequested)
+        {
+            if (!ClusterCut.IsTransient(fault))
+            {
+                _bases.GiveUp();
+            }
+        }
+
+        _tail = null;
     }
 
     /// <returns>The time until the next round.</returns>
@@ -111,7 +187,7 @@ internal sealed class Archiver
         try
         {
             LogTime restorable = await AdvanceAsync(cut).ConfigureAwait(false);
-            string? trouble = _bases.Trouble
+            string? trouble = _claim.Alarm ?? _bases.Trouble
                 ?? (_tail?.MissingPoint is { } gone ? $"The object '{ArchiveNames.Point(gone)}' is missing, so a new base is being stored." : null);
             _status = new ArchiveStatus(restorable, trouble ?? "", NeedsAttention: trouble is not null, _tail?.Gaps.LastOrDefault());
             rest = _tail is { HasBase: true } ? rest - Clock.GetElapsedTime(began) : RetryDelay;
@@ -131,7 +207,7 @@ internal sealed class Archiver
         await cut.NotifyAsync(new BackupRequest(BackupStep.Archived, Cut: 0)
         {
             Archive = _status,
-            Archived = [.. _tail?.Last?.Manifest.Groups.Select(group => group.Mark) ?? []],
+            Archived = _tail is not null && HasWrittenLast(_tail) ? [.. MarksOf(_tail.Last!.Manifest)] : [],
         }).ConfigureAwait(false);
         return rest > _leastRest ? rest : _leastRest;
     }
@@ -140,33 +216,69 @@ internal sealed class Archiver
     private async Task<LogTime> AdvanceAsync(ClusterCut cut)
     {
         var now = new LogTime((ulong)Clock.GetUtcNow().ToUnixTimeMilliseconds());
-        if (!await cut.DescribeAsync().ConfigureAwait(false))
-        {
-            throw new RequestTimedOutException(cut.Trouble);
-        }
+        await DescribeAsync(cut).ConfigureAwait(false);
 
         // A store that cannot be read is found here, before any write has been held back.
         await _client.Options.Runtime.Yield();
-        if (_bases.Collect() || _tail is null || Clock.GetElapsedTime(_tailReadAt) >= _policy.RecheckInterval)
+        await _claim.RequireUnrefusedAsync().ConfigureAwait(false);
+        if (_bases.Collect() || _tail is null || await IsOutdatedAsync(_tail, cut, now).ConfigureAwait(false))
         {
             _tail = null;
-            await ArchiveTail.ClaimAsync(_archive, OwnerOf(cut)).ConfigureAwait(false);
-            _tail = await ArchiveTail.ReadAsync(_archive).ConfigureAwait(false);
+            ArchiveTail found = await ReadTailAsync(cut).ConfigureAwait(false);
+            if (!cut.KnowsArchive && await _claim.AskForTurnAsync(found, _cancellation).ConfigureAwait(false))
+            {
+                return await AdvanceAsync(cut).ConfigureAwait(false);
+            }
+
+            _tail = found;
             _tailReadAt = Clock.GetTimestamp();
-            _status = _status with { Restorable = _tail.Restorable, LastGap = _tail.Gaps.LastOrDefault() };
+            _status = _isRefused ? _status : _status with { Restorable = _tail.Restorable, LastGap = _tail.Gaps.LastOrDefault() };
         }
 
+        // Only a point that is stored shows that the archive is this cluster's.
+        bool isNewWriter = !HasWrittenLast(_tail);
+        bool needsPoint = isNewWriter || await _claim.TakeNoteAsync(isStale: false).ConfigureAwait(false) || _bases.IsUploaded;
+
         // The first base of a large cluster takes long, and the rounds that wait for it are short.
-        bool isEarly = Clock.GetElapsedTime(_pointStoredAt) < _policy.Interval && !_tail.HasBase && _tail.Last is not null;
-        bool isIdle = IsUnchanged(_tail.Last, cut, now);
-        if (!isEarly && !isIdle)
+        bool isEarly = Clock.GetElapsedTime(_pointStoredAt) < _policy.Interval && !_tail.HasBase;
+        bool isIdle = !needsPoint && IsUnchanged(_tail.Last, cut, now);
+        if (needsPoint || (!isEarly && !isIdle))
         {
             _tail = await StorePointAsync(cut, _tail).ConfigureAwait(false);
+        }
+
+        if (isNewWriter)
+        {
+            await _claim.TakeNoteAsync(isStale: true).ConfigureAwait(false);
         }
 
         _bases.StartIfDue(_tail);
         return isIdle && _tail.HasBase ? now : _tail.Restorable;
     }
+
+    /// <summary>An idle cluster would not notice another writer by failing to store the next point.</summary>
+    private async Task<bool> IsOutdatedAsync(ArchiveTail tail, ClusterCut cut, LogTime now) =>
+        Clock.GetElapsedTime(_tailReadAt) >= _policy.RecheckInterval
+        || (IsUnchanged(tail.Last, cut, now) && await _archive.HasPointAsync(tail.Number + 1).ConfigureAwait(false));
+
+    private async Task<ArchiveTail> ReadTailAsync(ClusterCut cut)
+    {
+        BackupManifest found = ManifestOf(cut);
+        ArchiveOwner own = ArchiveOwners.Of(found);
+        if (own.Lineage == 0)
+        {
+            ulong group = ArchiveOwners.LeadingGroupOf(found).Id.Value;
+            throw new RequestTimedOutException($"Not all members of group {group} have confirmed its founding.");
+        }
+
+        await _claim.RequireOwnerAsync(own).ConfigureAwait(false);
+        return await ArchiveTail.ReadAsync(_archive).ConfigureAwait(false);
+    }
+
+    /// <param name="own">A cut that was taken after the tail was read.</param>
+    private async Task<bool> HasForkedAsync(ClusterCut cut, ArchiveTail tail, BackupManifest own) =>
+        !HasWrittenLast(tail) && tail.LastWhole is { } last
+        && await new LogCopier(_client, cut, Stream.Null, _cancellation).HasForkedAsync(last.Manifest, own).ConfigureAwait(false);
 
     private static bool IsUnchanged(RestorePoint? last, ClusterCut cut, LogTime now) => last is not null
         && ArchiveTime.Between(last.Time, now).Duration() < ArchiveTime.IdleInterval
@@ -174,7 +286,16 @@ internal sealed class Archiver
 
     private async Task<ArchiveTail> StorePointAsync(ClusterCut cut, ArchiveTail tail)
     {
+        bool followsBase = _bases.IsUploaded;
         BackupManifest manifest = await CutAsync(cut).ConfigureAwait(false);
+        _isRefused = await HasForkedAsync(cut, tail, manifest).ConfigureAwait(false);
+        if (_isRefused)
+        {
+            _status = ArchiveStatus.Unknown;
+            _bases.GiveUp();
+            throw await _claim.RefuseAsync(tail.LastWhole!).ConfigureAwait(false);
+        }
+
         ClientRuntime runtime = _client.Options.Runtime;
         var logs = new PartWriter(_archive, ArchiveNames.PartFolder(tail.Number + 1, runtime.NextId()), _policy.PartBytes, runtime);
         await using ConfiguredAsyncDisposable closing = logs.ConfigureAwait(false);
@@ -182,16 +303,27 @@ internal sealed class Archiver
         string? trouble = _status.Trouble is "" ? null : _status.Trouble;
         RestorePoint point = tail.Next(manifest, obstacle is null ? logs.Describe() : new(), obstacle, trouble);
         await runtime.Yield();
-        if (!await _archive.TryCreateAsync(ArchiveNames.Point(point.Number), point.ToMessage()).ConfigureAwait(false))
+        await CreateAsync(point).ConfigureAwait(false);
+        _ownPointId = point.Id;
+        _pointStoredAt = Clock.GetTimestamp();
+        _bases.OnPointStored(point);
+        PointStored?.Invoke(point);
+        if (followsBase)
+        {
+            await _bases.PublishAsync(point).ConfigureAwait(false);
+        }
+
+        return tail with { Number = point.Number, Last = point with { Logs = new() }, LastWhole = null };
+    }
+
+    private async Task CreateAsync(RestorePoint point)
+    {
+        RestorePoint signed = point with { Writer = _self, IsContested = _claim.Alarm is not null };
+        if (!await _archive.TryCreateAsync(ArchiveNames.Point(point.Number), signed.ToMessage()).ConfigureAwait(false))
         {
             _tail = null;
             throw new RequestTimedOutException("Another node has stored the next restore point.");
         }
-
-        _pointStoredAt = Clock.GetTimestamp();
-        _bases.OnPointStored(point);
-        PointStored?.Invoke(point);
-        return tail with { Number = point.Number, Last = point with { Logs = new() } };
     }
 
     /// <inheritdoc cref="LogCopier.CopyAsync(BackupManifest, BackupManifest)"/>
@@ -215,6 +347,7 @@ internal sealed class Archiver
 
     private async Task<BackupManifest> CutAsync(ClusterCut cut)
     {
+        await cut.StampAsync(ArchiveOwners.LeadingGroupOf(ManifestOf(cut)).Id).ConfigureAwait(false);
         long began = Clock.GetTimestamp();
         try
         {

@@ -3,6 +3,8 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
+using Google.Protobuf;
+using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
 namespace ActorPhysics.Client.Archive;
 
@@ -12,7 +14,10 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
     private static readonly TimeSpan MaxRest = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan PruningRetryDelay = TimeSpan.FromMinutes(1);
 
-    private Task? _upload;
+    private Task<(BaseName Name, ArchivedBytes File)>? _upload;
+
+    // Whether the upload's base has been published or given up.
+    private bool _isSettled;
     private Task? _pruning;
     private string? _uploadTrouble;
     private string? _pruningTrouble;
@@ -25,6 +30,9 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
     /// <summary>Null unless the last attempt at a base or at deleting failed.</summary>
     public string? Trouble => _uploadTrouble ?? _pruningTrouble;
 
+    /// <summary>Whether the parts of a base are stored, and it waits for <see cref="PublishAsync"/>.</summary>
+    public bool IsUploaded => _upload is { IsCompletedSuccessfully: true } && !_isSettled;
+
     /// <summary>Ends when no work is under way. It does not throw.</summary>
     public Task Idle => Task.WhenAll(_upload ?? Task.CompletedTask, _pruning ?? Task.CompletedTask)
         .ContinueWith(static all => all.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
@@ -34,6 +42,21 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
     private LogTime Now => new((ulong)Clock.GetUtcNow().ToUnixTimeMilliseconds());
 
     public void OnPointStored(RestorePoint point) => _logBytes += point.Logs.Length;
+
+    /// <summary>Makes the uploaded base a part of the archive.</summary>
+    /// <param name="later">A point that was cut after the upload. That it was stored shows that the base is of the archive's history.</param>
+    public async Task PublishAsync(RestorePoint later)
+    {
+        (BaseName name, ArchivedBytes file) = await _upload!.ConfigureAwait(false);
+        file.Link.LaterPoint = later.Number;
+        file.Link.LaterId = later.Id;
+        await archive.TryCreateAsync(name.ToString(), file).ConfigureAwait(false);
+        _isSettled = true;
+        _pruning ??= ArchiveRetention.PruneAsync(archive, Now, policy);
+    }
+
+    /// <summary>The base that is under way is never published. Its parts go with the retention.</summary>
+    public void GiveUp() => _isSettled = true;
 
     /// <summary>Takes note of the work that has ended.</summary>
     /// <returns>Whether the archive has other bases than before.</returns>
@@ -48,7 +71,7 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
             hasChanged = true;
         }
 
-        if (_upload is not { IsCompleted: true } upload)
+        if (_upload is not { IsCompleted: true } upload || IsUploaded)
         {
             return hasChanged;
         }
@@ -60,7 +83,6 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         // When one break follows another, bases take at most half of the time.
         _rest = _uploadTrouble is null ? Clock.GetElapsedTime(_uploadBegan) : (2 * _rest) + policy.Interval;
         _rest = _rest < MaxRest ? _rest : MaxRest;
-        _pruning ??= _uploadTrouble is null ? ArchiveRetention.PruneAsync(archive, Now, policy) : null;
         return hasChanged || _uploadTrouble is null;
     }
 
@@ -79,7 +101,8 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         else if (_upload is null && Clock.GetElapsedTime(_uploadEnded) >= _rest)
         {
             _uploadBegan = Clock.GetTimestamp();
-            _upload = UploadAsync(tail.Number);
+            _isSettled = false;
+            _upload = UploadAsync(tail.Last!);
         }
     }
 
@@ -99,11 +122,11 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         return age >= policy.BaseInterval || (hasLongLog && age >= policy.MinBaseInterval);
     }
 
-    private async Task UploadAsync(ulong after)
+    private async Task<(BaseName Name, ArchivedBytes File)> UploadAsync(RestorePoint after)
     {
         _logBytes = 0;
         ClientRuntime runtime = client.Options.Runtime;
-        var file = new PartWriter(archive, ArchiveNames.PartFolder(after, runtime.NextId()), policy.PartBytes, runtime);
+        var file = new PartWriter(archive, ArchiveNames.PartFolder(after.Number, runtime.NextId()), policy.PartBytes, runtime);
         await using ConfiguredAsyncDisposable closing = file.ConfigureAwait(false);
         BackupSummary summary;
         try
@@ -116,7 +139,9 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
             throw;
         }
 
-        var name = new BaseName(after, new LogTime((ulong)summary.TakenAt.ToUnixTimeMilliseconds()));
-        await archive.TryCreateAsync(name.ToString(), file.Describe()).ConfigureAwait(false);
+        ArchivedBytes stored = file.Describe();
+        stored.Tail = ByteString.CopyFrom(stored.Tail.Span);
+        stored.Link = new() { Owner = ArchiveOwners.Of(after.Manifest), Previous = after.Id };
+        return (new BaseName(after.Number, new LogTime((ulong)summary.TakenAt.ToUnixTimeMilliseconds())), stored);
     }
 }

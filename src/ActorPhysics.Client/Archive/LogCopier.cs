@@ -37,15 +37,54 @@ internal sealed class LogCopier(ActorPhysicsClient client, ClusterCut cut, Strea
         return await CopyAsync(waiting).ConfigureAwait(false);
     }
 
+    /// <summary>Whether the cluster lacks an entry with which the earlier point ends, or has another in its place. It copies nothing.</summary>
+    /// <inheritdoc cref="CopyAsync(BackupManifest, BackupManifest)" path="/exception"/>
+    public async Task<bool> HasForkedAsync(BackupManifest earlier, BackupManifest later)
+    {
+        IEnumerable<(BackupGroup Before, BackupGroup Now)> pairs = earlier.Groups
+            .Join(later.Groups, group => (group.Id, group.Incarnation), group => (group.Id, group.Incarnation), (before, now) => (before, now));
+        foreach ((BackupGroup Before, BackupGroup Now)[] some in pairs.Chunk(GroupsAtOnce))
+        {
+            if ((await Task.WhenAll(some.Select(pair => HasForkedAsync(pair.Before, pair.Now))).ConfigureAwait(false)).Contains(true))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private static string? ObstacleBetween(BackupGroup? before, BackupGroup now) => before switch
     {
         null => null,
         _ when before.Incarnation != now.Incarnation => "was recovered by force",
+        _ when ArchiveOwners.Differ(before.Lineage, now.Lineage) => "was founded again",
         _ when before.Index > now.Index => "has gone back to an earlier state",
         { EntryHash: not 0 } when before.Index == now.Index && now.EntryHash != 0 && before.EntryHash != now.EntryHash =>
             "has another history than the archive",
         _ => null,
     };
+
+    private async Task<bool> HasForkedAsync(BackupGroup before, BackupGroup now)
+    {
+        if (!before.HasLog || ArchiveOwners.Differ(before.Lineage, now.Lineage))
+        {
+            return false;
+        }
+
+        if (before.Index > now.Index)
+        {
+            return true;
+        }
+
+        if (before.Index == now.Index && now.EntryHash != 0)
+        {
+            return ArchiveOwners.Differ(before.EntryHash, now.EntryHash);
+        }
+
+        LogMark preceding = before.Mark with { Index = before.Index.Previous, EntryHash = 0 };
+        return ArchiveOwners.Differ(before.EntryHash, (await ReadAsync(preceding, before.Index).ConfigureAwait(false)).Log.EntryHash);
+    }
 
     /// <summary>The groups' chunks alternate in the output. Each names its group, and those of one group are in order.</summary>
     private async Task<string?> CopyAsync(Queue<(LogMark After, LogIndex Through)> waiting)

@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Bft;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Backup;
@@ -39,6 +41,9 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     public bool PositionsOnly { get; init; }
 
     public bool HasPaused { get; private set; }
+
+    /// <summary>Whether some node has heard of a restore point since it started. No copy of a disk has.</summary>
+    public bool KnowsArchive { get; private set; }
 
     /// <summary>The groups as the last successful step found them.</summary>
     public IEnumerable<BackupGroup> Groups => Required().Select(group => _sources[group].Group);
@@ -85,8 +90,21 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
             return false;
         }
 
+        KnowsArchive = reports.Exists(report => report.Status?.Archive is { } archive && archive.Restorable != default);
         _nodes = [.. reports.Where(report => report.Status is not null).Select(report => report.Address)];
         return await CoversAllGroupsAsync(new BackupRequest(BackupStep.Describe, _id), "no leader answers for").ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Tries to log an entry without effect that no copy of this cluster can have. It follows <see cref="DescribeAsync"/>. A group that takes no
+    /// commands must still be backed up, so a failure does not matter.
+    /// </summary>
+    public async Task StampAsync(GroupId group)
+    {
+        PendingRequest request = client.Prepare(RequestKind.Command, group, BitConverter.GetBytes(_id), PointTimeout);
+        request.CommandKind = CommandKind.NoteTime;
+        Task logged = client.OrderAsync(_sources[group].Node, request, cancellation);
+        await logged.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Has the leaders hold commands back and capture their states. It follows <see cref="DescribeAsync"/>.</summary>

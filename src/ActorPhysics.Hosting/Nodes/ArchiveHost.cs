@@ -19,14 +19,16 @@ internal sealed class ArchiveHost : IAsyncDisposable
     private readonly Archiver _archiver;
     private readonly Task _run;
 
+    /// <param name="data">See <see cref="ArchivePlace.Of"/>.</param>
     /// <param name="client">The node's own.</param>
     /// <param name="onLoop">Runs work on the node's loop.</param>
-    public ArchiveHost(ArchiveSettings settings, ActorPhysicsClient client, Func<Action<ArchiveWatch>, Task> onLoop)
+    public ArchiveHost(NodeOptions options, string? data, ActorPhysicsClient client, Func<Action<ArchiveWatch>, Task> onLoop)
     {
+        ArchiveSettings settings = options.Archive;
         var policy = new ArchivePolicy(settings.Interval, settings.BaseInterval, settings.Retention);
         _onLoop = onLoop;
         _store = ArchiveStores.Open(settings.Address!);
-        _archiver = new Archiver(client, _store, policy, _stopping.Token);
+        _archiver = new Archiver(client, _store, policy, ArchivePlace.Of(options, data), _stopping.Token);
         _run = Task.WhenAll(
             Task.Run(() => _archiver.RunAsync(() => AskAsync(watch => watch.IsResponsible)), CancellationToken.None),
             Task.Run(() => CheckAccessAsync(policy), CancellationToken.None));

@@ -253,7 +253,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         }).GetAwaiter().GetResult();
         if (_core.Archive is { } watch)
         {
-            _archive = new ArchiveHost(_options.Archive, _client.Value, work => OnLoopAsync(() =>
+            _archive = new ArchiveHost(_options, _options.Node.DataDir, _client.Value, work => OnLoopAsync(() =>
             {
                 work(watch);
                 return true;

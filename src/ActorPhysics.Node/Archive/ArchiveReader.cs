@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -6,7 +5,8 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
-using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
+using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
+using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 
 namespace ActorPhysics.Hosting.Archive;
 
@@ -37,7 +37,8 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             throw new InvalidDataException($"The archive '{archive.Location}' has no restore point.");
         }
 
-        ulong last = archive.ListLastPointsAsync(bases).GetAwaiter().GetResult().LastOrDefault(bases[^1].After);
+        // All points are listed, because a whole folder of them may be missing.
+        ulong last = Math.Max(bases[^1].After, archive.ListLastPointsAsync([]).GetAwaiter().GetResult().LastOrDefault());
         List<string> damage = [];
         InvalidDataException? refusal = null;
         BaseName? tried = null;
@@ -46,12 +47,17 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         // After a refusal, only a base from before the clock was set back can be closer to the time.
         foreach (BaseName start in candidates.Where(each => tried is null || (time is not null && each.TakenAt > tried.Value.TakenAt)))
         {
-            if (TryCheck(start, damage) is not { } manifest)
+            if (TryCheck(start, damage) is not { } chain)
             {
                 continue;
             }
 
-            (RestoreChoice choice, string? obstacle) = Follow(new RestoreChoice(start, Point: 0, manifest), last, time);
+            (RestoreChoice choice, string? obstacle) = Follow(start, chain, last, time);
+            if (chain.Suspect == Suspect.Base)
+            {
+                damage.Add(obstacle!);
+                continue;
+            }
 
             // The logs go on across bases, so an older base can stand in for a damaged one.
             obstacle ??= damage.Count > 0 && choice.Point <= candidates[0].After ? damage[0] : null;
@@ -60,10 +66,10 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
                 : null;
             if (obstacle is null)
             {
-                return choice with { Warnings = [.. damage, .. choice.Warnings, .. ClockWarnings(bases, last, time)] };
+                return choice with { Warnings = [.. damage, .. choice.Warnings, .. ClockWarnings(bases, last, time), .. RivalWarnings()] };
             }
 
-            refusal = Refusal(obstacle, choice);
+            refusal = Refusal(string.Join(' ', damage.Union([obstacle], StringComparer.Ordinal)), choice);
             tried = start;
         }
 
@@ -72,8 +78,9 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             : $"The archive '{archive.Location}' begins at {ArchiveTime.Text(bases.Min(each => each.TakenAt))}.");
     }
 
-    /// <summary>Writes each group's section, as <see cref="BackupState"/> reads it.</summary>
-    public void Fetch(RestoreChoice choice, GroupSpool spool)
+    /// <summary>Writes each group's section, as <see cref="BackupState"/> reads it. The objects are checked again.</summary>
+    /// <returns>The checks that are left to a replay.</returns>
+    public DigestChecks Fetch(RestoreChoice choice, GroupSpool spool)
     {
         Dictionary<GroupId, BackupGroup> wanted = choice.Manifest.Groups.ToDictionary(group => group.Id);
         HashSet<GroupId> replayed = [];
@@ -87,7 +94,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             }
         }
 
-        ReadBase(choice.Base, (group, reader) =>
+        PointChain chain = ReadBase(choice.Base, (group, reader) =>
         {
             if (!wanted.TryGetValue(group.Id, out BackupGroup? end))
             {
@@ -98,7 +105,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             Begin(end, group.Index);
             spool.Append(group.Id, output => reader.CopySection(output));
         });
-        foreach ((ArchivedLog log, byte[] framed) in PointsAfter(choice.Base, choice.Point).SelectMany(LogsOf))
+        void Add(Wire.Protos.ArchivedLog log, byte[] framed)
         {
             var group = new GroupId(log.Group);
             if (!log.BirthState.IsEmpty && !begun.Contains(group) && wanted.TryGetValue(group, out BackupGroup? end))
@@ -112,12 +119,28 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
                 spool.Append(group, output => output.Write(framed));
             }
         }
+
+        var checks = new DigestChecks(spool);
+        BackupManifest reached = chain.Manifest;
+        foreach (RestorePoint point in PointsAfter(choice.Base, choice.Point))
+        {
+            chain.CheckOrigin(point);
+            chain.ReadLogs(point, Add);
+            reached = point.Manifest;
+            if (!chain.IsLinked(point))
+            {
+                checks.Add(point, replayed);
+            }
+        }
+
+        return reached.Groups.SequenceEqual(choice.Manifest.Groups) ? checks
+            : throw new InvalidDataException($"The archive '{archive.Location}' no longer has the restore point that was chosen.");
     }
 
     /// <summary>Writes what was chosen as a backup file.</summary>
     public void Export(RestoreChoice choice, GroupSpool spool, Stream output)
     {
-        Fetch(choice, spool);
+        Fetch(choice, spool).Run();
         using var writer = new BackupWriter(output, CancellationToken.None);
         writer.BeginAsync(choice.Manifest).GetAwaiter().GetResult();
         byte[] chunk = new byte[1024 * 1024];
@@ -157,7 +180,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
     }
 
     /// <summary>Null if the base is damaged, which is added to <paramref name="damage"/>.</summary>
-    private BackupManifest? TryCheck(BaseName start, List<string> damage)
+    private PointChain? TryCheck(BaseName start, List<string> damage)
     {
         try
         {
@@ -170,50 +193,98 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         }
     }
 
-    private BackupManifest ReadBase(BaseName start, Action<BackupGroup, BackupReader> readState)
+    private PointChain ReadBase(BaseName start, Action<BackupGroup, BackupReader> readState)
     {
-        using var file = new PartReader(archive, archive.ReadBaseAsync(start).GetAwaiter().GetResult());
-        return BackupFile.Read(file, start.ToString(), readState);
+        ArchivedBytes stored = archive.ReadBaseAsync(start).GetAwaiter().GetResult();
+        using var file = new PartReader(archive, stored);
+        BackupManifest manifest = BackupFile.Read(file, start.ToString(), readState);
+        ArchiveOwner own = ArchiveOwners.Of(manifest);
+        ArchiveOwner? owner = archive.FindOwnerAsync().GetAwaiter().GetResult();
+        if (ArchiveOwners.Differ(owner, own))
+        {
+            throw PointChain.Foreign(start.ToString(), ArchiveNames.Owner);
+        }
+
+        // Without the owner's name, the base's first point says whose archive this is.
+        if (owner is null && archive.FindPointAsync(start.After, owner).GetAwaiter().GetResult() is { } first
+            && ArchiveOwners.Differ(ArchiveOwners.Of(first.Manifest), own))
+        {
+            throw PointChain.Foreign(start.ToString(), ArchiveNames.Point(start.After));
+        }
+
+        if (stored.Link is { } link && archive.FindPointAsync(link.LaterPoint, own).GetAwaiter().GetResult() is { } later && later.Id != link.LaterId)
+        {
+            throw PointChain.Forked(ArchiveNames.Point(later.Number), start.ToString());
+        }
+
+        return new PointChain(archive, start, manifest, stored.Link);
     }
 
+    /// <summary>It also looks at the first point after the time, which vouches for the one before.</summary>
     /// <returns>The last whole point up to the time, and the damage that comes next, if any.</returns>
-    private (RestoreChoice Choice, string? Damage) Follow(RestoreChoice start, ulong last, LogTime? time)
+    private (RestoreChoice Choice, string? Damage) Follow(BaseName start, PointChain chain, ulong last, LogTime? time)
     {
-        Dictionary<GroupId, LogIndex> based = start.Manifest.Groups.ToDictionary(group => group.Id, group => group.Index);
-        RestoreChoice choice = start;
+        RestoreChoice choice = new(start, Point: 0, chain.Manifest);
+        RestoreChoice earlier = choice;
+        bool isPast = false;
         try
         {
-            // A restore to the very time of a whole point must not need the damaged one after it.
-            using IEnumerator<RestorePoint> points = PointsAfter(start.Base, last).GetEnumerator();
-            while (choice.Manifest.TakenAt != time && points.MoveNext() && points.Current is var point && (time is null || point.Time <= time))
+            foreach (RestorePoint point in PointsAfter(start, last))
             {
-                if (!point.Continues(start.Base))
+                chain.CheckOrigin(point);
+                isPast = point.Time > time || choice.Manifest.TakenAt == time;
+                if (!point.Continues(start))
                 {
                     string reason = point.Gaps.LastOrDefault()?.Reason ?? "the log has a break";
-                    choice = choice with { Warnings = [$"The points from {ArchiveTime.Text(point.Time)} on need another base: {reason}."] };
+                    string warning = $"The points from {ArchiveTime.Text(point.Time)} on need another base: {reason}.";
+                    choice = isPast ? choice : choice with { Warnings = choice.Warnings.Add(warning) };
                     break;
                 }
 
-                using var logs = new PartReader(archive, point.Logs);
-                logs.CopyTo(Stream.Null);
-
-                // A point may have been cut before the base, although it was stored later.
-                if (point.Manifest.Groups.All(group => group.Index >= based.GetValueOrDefault(group.Id)))
+                if (!isPast || !chain.IsLinked(point))
                 {
-                    BackupManifest manifest = point.Manifest with { Gaps = [.. point.Manifest.Gaps.Union(start.Manifest.Gaps)] };
-                    choice = start with { Point = point.Number, Manifest = manifest };
+                    chain.ReadLogs(point);
                 }
+
+                if (isPast)
+                {
+                    break;
+                }
+
+                earlier = choice;
+                choice = chain.IsAfterBase(point) ? ChoiceOf(start, chain.Manifest, point) : choice;
             }
         }
         catch (InvalidDataException fault)
         {
-            return (choice, fault.Message);
+            if (chain.Suspect != Suspect.None)
+            {
+                return (earlier, fault.Message);
+            }
+
+            // A restore to the very time of a whole point must not need the damaged one after it.
+            if (!isPast && choice.Manifest.TakenAt != time)
+            {
+                return (choice, fault.Message);
+            }
         }
 
         bool hasOlderStates = choice.Point > 0 && choice.Manifest.Groups.Any(group => !group.HasLog);
-        string causal = $"Causal spaces are restored as of the base, which is of {ArchiveTime.Text(start.Base.TakenAt)}.";
+        string causal = $"Causal spaces are restored as of the base, which is of {ArchiveTime.Text(start.TakenAt)}.";
         return (hasOlderStates ? choice with { Warnings = choice.Warnings.Add(causal) } : choice, null);
     }
+
+    private static RestoreChoice ChoiceOf(BaseName start, BackupManifest based, RestorePoint point) =>
+        new(start, point.Number, point.Manifest with { Gaps = [.. point.Manifest.Gaps.Union(based.Gaps)] })
+        {
+            Warnings = point.IsContested ? [$"Two copies of the cluster ran at that time. This is the data of {point.Writer?.Name}."] : [],
+        };
+
+    /// <summary>A note stays when the cluster that wrote the archive has stopped, and the refused one went on.</summary>
+    private string[] RivalWarnings() =>
+        archive.FindWholeAsync(ArchiveNames.Rival, Wire.Protos.RivalNote.Parser).GetAwaiter().GetResult() is { Refused: true } note
+            ? [$"A cluster with another history ({note.Name}) has tried to go on with this archive, which does not have its writes."]
+            : [];
 
     private IEnumerable<RestorePoint> PointsAfter(BaseName start, ulong last)
     {
@@ -226,20 +297,5 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         }
 
         return ReadAhead.Of(Numbers(), PointsAhead, archive.ReadPointAsync);
-    }
-
-    /// <summary>Each message also comes as it is stored, after its length.</summary>
-    private IEnumerable<(ArchivedLog Log, byte[] Framed)> LogsOf(RestorePoint point)
-    {
-        using var logs = new PartReader(archive, point.Logs);
-        byte[] length = new byte[sizeof(int)];
-        while (logs.Position < logs.Length)
-        {
-            logs.ReadExactly(length);
-            byte[] framed = new byte[length.Length + BinaryPrimitives.ReadInt32LittleEndian(length)];
-            length.CopyTo(framed, 0);
-            logs.ReadExactly(framed.AsSpan(length.Length));
-            yield return (ArchivedLog.Parser.ParseFrom(framed.AsSpan(length.Length)), framed);
-        }
     }
 }

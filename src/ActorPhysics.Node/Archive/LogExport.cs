@@ -33,10 +33,12 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
             return 0;
         }
 
-        LogEntry entry = log[index];
-        ulong epoch = entry.Position.Epoch.Value;
-        return entry is CommandEntry batch ? XxHash3.HashToUInt64(batch.Commands.Span, (long)(batch.Time.UnixMilliseconds ^ epoch)) : epoch;
+        return HashOf(Encode(log[index], default));
     }
+
+    /// <inheritdoc cref="HashAt"/>
+    public static ulong HashOf(ArchivedLog.Types.Entry entry) =>
+        entry.HasCommands ? XxHash3.HashToUInt64(entry.Commands.Span, (long)(entry.TimeMs ^ entry.LeaderEpoch)) : entry.LeaderEpoch;
 
     public void Answer()
     {
@@ -157,6 +159,7 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
             return;
         }
 
+        answer.EntryHash = through == First && answer.Entries is [var only] ? HashOf(only) : 0;
         asker.Answer(answer.ToByteArray());
     }
 

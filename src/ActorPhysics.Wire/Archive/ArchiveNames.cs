@@ -7,6 +7,7 @@ namespace ActorPhysics.Wire.Archive;
 internal static class ArchiveNames
 {
     public const string Owner = "owner";
+    public const string Rival = "rival";
     public const string RestorePlan = "restore/plan";
     public const string Bases = "bases/";
     public const string Points = "points/";

@@ -49,6 +49,35 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     public async Task<byte[]> ReadAsync(string name) =>
         await FindAsync(name).ConfigureAwait(false) ?? throw new InvalidDataException($"The object '{name}' is missing.");
 
+    /// <returns>Null if the object is missing or damaged.</returns>
+    public async Task<T?> FindWholeAsync<T>(string name, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            return await FindAsync(name).ConfigureAwait(false) is { } content ? parser.ParseFrom(content) : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    /// <inheritdoc cref="FindWholeAsync"/>
+    public Task<Protos.ArchiveOwner?> FindOwnerAsync() => FindWholeAsync(ArchiveNames.Owner, Protos.ArchiveOwner.Parser);
+
+    /// <returns>Null if the point is missing, damaged, or not that owner's.</returns>
+    public async Task<RestorePoint?> FindPointAsync(ulong number, Protos.ArchiveOwner? owner)
+    {
+        if (await FindWholeAsync(ArchiveNames.Point(number), Protos.ArchivePoint.Parser).ConfigureAwait(false) is not { } message)
+        {
+            return null;
+        }
+
+        var point = RestorePoint.FromMessage(number, message);
+        return ArchiveOwners.Differ(owner, ArchiveOwners.Of(point.Manifest)) ? null : point;
+    }
+
     public async Task<RestorePoint> ReadPointAsync(ulong number) =>
         RestorePoint.FromMessage(number, Protos.ArchivePoint.Parser.ParseFrom(await ReadAsync(ArchiveNames.Point(number)).ConfigureAwait(false)));
 

@@ -2,9 +2,12 @@ using ActorPhysics.Client.Archive;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
+using Google.Protobuf;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
+using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 
@@ -14,6 +17,12 @@ public sealed class ArchiveReaderTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");
     private ulong _points;
     private ulong _since = 1;
+    private RestorePoint? _last;
+
+    // Which history is being written: the cluster, the index from which it is a copy's, and whether objects name what they continue.
+    private ulong _lineage = 1;
+    private ulong _forkedAt = ulong.MaxValue;
+    private bool _isLinked = true;
 
     private ArchiveObjects Objects => new(ArchiveStores.Open(_folder.FullName), CancellationToken.None);
 
@@ -56,6 +65,81 @@ public sealed class ArchiveReaderTests : IDisposable
 
         AssertRefused(33, $"'points/000000/0000000003' {reason}", "before it is 1970-01-01T00:00:20.000Z");
         Assert.Equal((At(20), At(50)), (Find(20).Manifest.TakenAt, Find(null).Manifest.TakenAt));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_point_of_another_cluster_is_named_and_spares_the_times_that_do_not_need_it(bool isLinked)
+    {
+        _isLinked = isLinked;
+        await WriteWithStrangerAsync(ArchiveNames.Point(3), lineage: 2);
+
+        AssertRefused(33, "'points/000000/0000000003' is from another cluster", "before it is 1970-01-01T00:00:20.000Z");
+        AssertRefused(25, "is from another cluster");
+        Assert.Equal((At(20), At(50)), (Find(20).Manifest.TakenAt, Find(null).Manifest.TakenAt));
+    }
+
+    [Theory]
+    [InlineData(30)]
+    [InlineData(33)]
+    public async Task The_first_point_of_a_copy_is_found_out_by_the_point_after_it(int asked)
+    {
+        await WriteWithStrangerAsync(ArchiveNames.Point(3), forkedAt: 25);
+
+        AssertRefused(asked, "does not continue 'points/000000/0000000003'", "before it is 1970-01-01T00:00:20.000Z");
+    }
+
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 2)]
+    [InlineData(true, 1)]
+    [InlineData(false, 1)]
+    public async Task An_older_base_stands_in_for_one_of_another_history(bool isLinked, ulong lineage)
+    {
+        _isLinked = isLinked;
+        string name = new BaseName(3, At(35)).ToString();
+        await WriteWithStrangerAsync(name, lineage, forkedAt: 33);
+
+        RestoreChoice choice = Find(null);
+        Assert.Equal((At(11), At(50)), (choice.Base.TakenAt, choice.Manifest.TakenAt));
+        AssertRefused(35, name);
+    }
+
+    [Fact]
+    public async Task Points_without_links_must_have_all_entries_between_their_cuts()
+    {
+        _isLinked = false;
+        await WriteUsualAsync();
+        _last = _last! with { Manifest = ManifestAt(52) };
+        await PointAsync(60);
+
+        AssertRefused(60, "'points/000000/0000000006' does not continue");
+    }
+
+    [Fact]
+    public async Task An_archive_whose_writers_link_their_points_or_not_by_turns_is_whole()
+    {
+        _isLinked = false;
+        await WriteUsualAsync();
+        foreach (int seconds in (int[])[60, 70, 80])
+        {
+            _isLinked = !_isLinked;
+            await PointAsync(seconds);
+        }
+
+        Assert.Equal(At(80), Find(null).Manifest.TakenAt);
+    }
+
+    [Fact]
+    public async Task A_point_that_is_replaced_after_the_choice_is_not_fetched()
+    {
+        await WriteUsualAsync();
+        RestoreChoice choice = Find(null);
+        await WriteWithStrangerAsync(ArchiveNames.Point(5), forkedAt: 45);
+
+        using var spool = new GroupSpool(new MemoryStream());
+        Assert.Throws<InvalidDataException>(() => new ArchiveReader(Objects).Fetch(choice, spool));
     }
 
     [Fact]
@@ -183,11 +267,19 @@ public sealed class ArchiveReaderTests : IDisposable
 
     private static LogTime At(int seconds) => new((ulong)seconds * 1000);
 
-    private static BackupManifest ManifestAt(int seconds) =>
-        new("shop", default, [new BackupGroup(new GroupId(1), "main", "kv", default, default) { Index = new LogIndex((ulong)seconds) }])
+    /// <summary>The epoch of an entry without commands is its hash too.</summary>
+    private ulong EpochAt(int index) => (ulong)index < _forkedAt ? 1UL : 2UL;
+
+    private BackupManifest ManifestAt(int seconds)
+    {
+        var group = new BackupGroup(new GroupId(1), "main", "kv", default, default)
         {
-            TakenAt = At(seconds),
+            Index = new LogIndex((ulong)seconds),
+            EntryHash = EpochAt(seconds),
+            Lineage = _lineage,
         };
+        return new("shop", default, [group]) { TakenAt = At(seconds) };
+    }
 
     private RestoreChoice Find(int? seconds) => new ArchiveReader(Objects).Find(seconds is { } time ? At(time) : null);
 
@@ -208,23 +300,57 @@ public sealed class ArchiveReaderTests : IDisposable
         await PointAsync(50);
     }
 
+    /// <summary>Writes the usual archive anew, with one object and its parts from another history.</summary>
+    private async Task WriteWithStrangerAsync(string name, ulong lineage = 1, ulong forkedAt = ulong.MaxValue)
+    {
+        await WriteAsync(lineage, forkedAt, keeps: _ => false);
+        await WriteAsync(1, ulong.MaxValue, keeps: each => each == name || each.StartsWith(ArchiveNames.Parts, StringComparison.Ordinal));
+
+        async Task WriteAsync(ulong cluster, ulong fork, Func<string, bool> keeps)
+        {
+            await Task.WhenAll((await Objects.ListAsync("")).Where(each => !keeps(each)).Select(Objects.DeleteAsync));
+            _points = 0;
+            _last = null;
+            _lineage = cluster;
+            _forkedAt = fork;
+            await Objects.TryCreateAsync(ArchiveNames.Owner, ArchiveOwners.Of(ManifestAt(1)));
+            await WriteUsualAsync();
+        }
+    }
+
+    private ArchivedBytes LogsThrough(int last)
+    {
+        var log = new ArchivedLog { Group = 1 };
+        for (int index = (int)(_last?.Manifest.Groups[0].Index.Value ?? 0) + 1; index <= last; index++)
+        {
+            log.Entries.Add(new ArchivedLog.Types.Entry { Index = (ulong)index, LeaderEpoch = EpochAt(index) });
+        }
+
+        byte[] framed = [.. BitConverter.GetBytes(log.CalculateSize()), .. log.ToByteArray()];
+        return new ArchivedBytes { Tail = ByteString.CopyFrom(framed), Length = framed.Length };
+    }
+
     private Task<bool> PointAsync(int seconds, bool isBreak = false)
     {
         _points++;
         _since = isBreak ? _points : _since;
-        var point = new RestorePoint(_points, ManifestAt(seconds), _since, new ArchivedBytes(), Gaps: []);
-        return Objects.TryCreateAsync(ArchiveNames.Point(_points), point.ToMessage());
+        ulong previous = _isLinked ? _last?.Id ?? 0 : 0;
+        _last = new RestorePoint(_points, ManifestAt(seconds), _since, LogsThrough(seconds), Gaps: []) { Previous = previous };
+        return Objects.TryCreateAsync(ArchiveNames.Point(_points), _last.ToMessage());
     }
 
     private async Task BaseAsync(int seconds)
     {
-        await using var file = new PartWriter(Objects, ArchiveNames.PartFolder(_points, (ulong)seconds), partBytes: 64, Client.ClientRuntime.Default);
+        ulong id = (ulong)seconds * _lineage * EpochAt(seconds);
+        await using var file = new PartWriter(Objects, ArchiveNames.PartFolder(_points, id), partBytes: 64, Client.ClientRuntime.Default);
         using var writer = new BackupWriter(file, CancellationToken.None);
         await writer.BeginAsync(ManifestAt(seconds));
         await writer.WriteChunkAsync(new byte[200]);
         await writer.WriteChunkAsync(default);
         await writer.CompleteAsync();
-        await Objects.TryCreateAsync(new BaseName(_points, At(seconds)).ToString(), file.Describe());
+        ArchivedBytes stored = file.Describe();
+        stored.Link = _isLinked ? new() { Previous = _last!.Id } : null;
+        await Objects.TryCreateAsync(new BaseName(_points, At(seconds)).ToString(), stored);
     }
 
     private void Damage(string name, string how)

@@ -1,10 +1,13 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Wire.Archive;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;
 
@@ -48,6 +51,14 @@ internal static class ArchivedCluster
 
     public static Task<long> AddAsync(this HostCluster cluster, string wallet, long cents, int node = 1) =>
         cluster.EntitiesOf(node).Get<Wallet>(wallet).AskAsync(new Add(cents));
+
+    /// <summary>What an archive has in the wallet <c>w0</c>.</summary>
+    public static async Task<long> CentsAtAsync(string archive, string time = "latest")
+    {
+        CliResult result = await CommandLine.RunAsync("entities", "get", "wallet", "w0", "--backup", archive, "--at", time);
+        Assert.True(result.ExitCode == 0, result.ToString());
+        return (long)JsonNode.Parse(result.Output)!["cents"]!;
+    }
 
     private static void AddWallet(StateMachineRegistry machines) => machines.AddEntity<Wallet>("wallet");
 }

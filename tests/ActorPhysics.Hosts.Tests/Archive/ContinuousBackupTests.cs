@@ -52,6 +52,7 @@ public sealed class ContinuousBackupTests : IDisposable
             Assert.Equal((1, 11, 111), (await CentsAtAsync(atFirst), await CentsAtAsync(afterSplit), await CentsAtAsync("latest")));
             JsonNode summary = JsonNode.Parse((await CommandLine.RunAsync("archive", Archive, "--json")).Output)!;
             Assert.Empty(summary["gaps"]!.AsArray());
+            Assert.DoesNotContain(old.Transcript, line => line.Contains("second cluster", StringComparison.Ordinal));
         }
 
         await using HostCluster restored = await ArchivedCluster.Restored(host, Archive, afterSplit, NextArchive).StartAsync();
@@ -222,10 +223,5 @@ public sealed class ContinuousBackupTests : IDisposable
         return (await new MachineClient<long, long, int, long>(client, new GroupId(1)).ApplyAsync(number)).Result;
     }
 
-    private async Task<long> CentsAtAsync(string time, string? archive = null)
-    {
-        CliResult result = await CommandLine.RunAsync("entities", "get", "wallet", "w0", "--backup", archive ?? Archive, "--at", time);
-        Assert.True(result.ExitCode == 0, result.ToString());
-        return (long)JsonNode.Parse(result.Output)!["cents"]!;
-    }
+    private Task<long> CentsAtAsync(string time, string? archive = null) => ArchivedCluster.CentsAtAsync(archive ?? Archive, time);
 }

@@ -168,7 +168,10 @@ internal sealed class ArchiveOperator(SpaceRun run, SeededRandom random) : IWorl
         var process = new ClientProcess("an archiver", network, run.Plan.World.Clients with { MisdirectedPercent = 0 }, random.Fork());
         _archivers.Add(process);
         var store = new SimulatedArchiveStore(_objects, () => TravelAsync(process));
-        var archiver = new Archiver(process.Client, store, _policy, CancellationToken.None) { PointStored = point => _points.Add(point.Time) };
+        var archiver = new Archiver(process.Client, store, _policy, new() { Place = (ulong)_archivers.Count }, CancellationToken.None)
+        {
+            PointStored = point => _points.Add(point.Time),
+        };
         process.Watch(archiver.RunAsync(static () => Task.FromResult(true)));
         if (run.Entities is null && _load is null)
         {
