@@ -79,7 +79,8 @@ public static class ActorPhysicsHostingExtensions
         OutageLogging.AddTo(builder);
         builder.WithHealthCheck("actorphysics.live", (system, _, cancellation) => NodeHealthChecks.LiveAsync(system.GetActorPhysics(), cancellation), tags: ["live"]);
         builder.WithHealthCheck("actorphysics.ready", (system, _, cancellation) => NodeHealthChecks.ReadyAsync(system.GetActorPhysics(), cancellation), tags: ["ready"]);
-        return builder.StartActors((system, registry) => StartAsync(system, registry, hosted.Options, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));
+        return builder.StartActors((system, registry) =>
+            StartOrRefuseAsync(system, registry, hosted, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));
     }
 
     /// <summary>
@@ -90,6 +91,20 @@ public static class ActorPhysicsHostingExtensions
     {
         services.TryAddSingleton(TimeProvider.System);
         return services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
+    }
+
+    private static async Task StartOrRefuseAsync(ActorSystem system, IActorRegistry registry, HostedNode hosted, bool formsCluster)
+    {
+        try
+        {
+            await StartAsync(system, registry, hosted.Options, formsCluster).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (hosted.Refused is { } refused && StartRefusals.Is(fault))
+        {
+            // The host's start is abandoned here. A return would start the web server, and an exception would be printed three times.
+            refused.SetResult(fault);
+            await Task.Delay(Timeout.Infinite, CancellationToken.None).ConfigureAwait(false);
+        }
     }
 
     private static async Task StartAsync(ActorSystem system, IActorRegistry registry, ActorPhysicsOptions options, bool formsCluster)

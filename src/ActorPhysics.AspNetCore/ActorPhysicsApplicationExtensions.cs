@@ -33,7 +33,7 @@ public static partial class ActorPhysicsApplicationExtensions
     }
 
     /// <summary>
-    /// Runs the application until it is stopped, and disposes of it. Unlike <c>Run</c>, it reports a wrong setting in one line with the exit code 3,
+    /// Runs the application until it is stopped, and disposes of it. Unlike <c>Run</c>, it reports a refused start in one line with the exit code 3,
     /// and stops in order if SIGTERM comes during the start.
     /// </summary>
     public static async Task RunActorPhysicsAsync(this WebApplication app)
@@ -41,7 +41,7 @@ public static partial class ActorPhysicsApplicationExtensions
         ArgumentNullException.ThrowIfNull(app);
         await using (app.ConfigureAwait(false))
         {
-            if (app.Services.FindActorPhysicsSettingsError() is { } error)
+            if ((app.Services.FindActorPhysicsSettingsError() ?? WebPorts.FindTaken(app)) is { } error)
             {
                 await Console.Error.WriteLineAsync(error).ConfigureAwait(false);
                 Environment.ExitCode = ExitCodes.CannotStart;
@@ -50,7 +50,10 @@ public static partial class ActorPhysicsApplicationExtensions
 
             try
             {
-                await app.StartAsync(CancellationToken.None).ConfigureAwait(false);
+                if (!await app.TryStartActorPhysicsAsync(CancellationToken.None).ConfigureAwait(false))
+                {
+                    return;
+                }
             }
             catch (OperationCanceledException) when (app.Lifetime.ApplicationStopping.IsCancellationRequested)
             {

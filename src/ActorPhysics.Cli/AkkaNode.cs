@@ -95,10 +95,12 @@ internal static class AkkaNode
 
     private static async Task<ActorSystem> StartAsync(IServiceProvider services, Task stop)
     {
+        ActorSystem? system = null;
         try
         {
             // The node is started first: Akka's hosted service would print a failure with its stack trace.
-            ActorSystem system = services.GetRequiredService<ActorSystem>();
+            _ = StartRefusals.Intercept(services);
+            system = services.GetRequiredService<ActorSystem>();
             if (await Task.WhenAny(system.GetActorPhysics().Started, stop).ConfigureAwait(false) == stop)
             {
                 return system;
@@ -110,6 +112,7 @@ internal static class AkkaNode
         }
         catch (Exception fault)
         {
+            await StartRefusals.StopAsync(system).ConfigureAwait(false);
             throw new NodeStartException(fault is PhysicsConfigurationException or JournalUnfitException ? fault.Message : $"the actor system cannot start: {fault.GetBaseException().Message}", fault);
         }
     }

@@ -54,13 +54,39 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         }
     }
 
-    private void Write(ReplicatedState state, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
+    /// <summary>Finds what would refuse the import, and writes nothing.</summary>
+    /// <exception cref="InvalidDataException">The import would throw it.</exception>
+    public void Rehearse(Stream backup)
+    {
+        ReplicatedState state = BackupState.Restore(settings.Machine, backup, settings.ResultCheck);
+        try
+        {
+            Fit(state);
+        }
+        finally
+        {
+            state.Close();
+        }
+    }
+
+    /// <summary>Places the spaces on the new nodes.</summary>
+    private void Fit(ReplicatedState state)
     {
         if (state.Applied.Group != founding.Group)
         {
             throw new InvalidDataException($"The state is that of {state.Applied.Group}.");
         }
 
+        if (state.Machine is ConfigMachine config)
+        {
+            ConfigState kept = RestoredConfig.WithMajorities(RestoredConfig.Without(config.State, SkippedSpaces), MajoritySpaces);
+            config.State = RestoredConfig.TryPlace(kept, nodes, generation, out string? refusal) ?? throw new InvalidDataException(refusal);
+        }
+    }
+
+    private void Write(ReplicatedState state, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
+    {
+        Fit(state);
         state.BeginRestored(generation, former);
         string inputs = $"{founding.Incarnation} {FoundingText.Of(founding)}";
         if (IsHeld)
@@ -69,10 +95,8 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
             inputs += " held";
         }
 
-        if (state.Machine is ConfigMachine config)
+        if (state.Machine is ConfigMachine)
         {
-            ConfigState kept = RestoredConfig.WithMajorities(RestoredConfig.Without(config.State, SkippedSpaces), MajoritySpaces);
-            config.State = RestoredConfig.TryPlace(kept, nodes, generation, out string? refusal) ?? throw new InvalidDataException(refusal);
             inputs += $" on {string.Join(' ', nodes)}";
         }
 

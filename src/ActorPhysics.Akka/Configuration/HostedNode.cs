@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Actor.Setup;
 
 namespace ActorPhysics.Akka.Configuration;
@@ -15,4 +16,9 @@ internal sealed class HostedNode : Setup
 
     /// <summary>The persistence plugins use the node, which therefore needs a config group.</summary>
     public bool KeepsJournal { get; set; }
+
+    /// <summary>Gets the refusal of the start, which is then neither logged nor thrown. Null unless the program reports that itself.</summary>
+    public TaskCompletionSource<Exception>? Refused { get; set; }
+
+    public static HostedNode? Of(ActorSystem system) => system.Settings.Setup.Get<HostedNode>() is { HasValue: true } found ? found.Value : null;
 }

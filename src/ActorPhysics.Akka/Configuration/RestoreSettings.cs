@@ -44,7 +44,8 @@ internal sealed record RestoreSettings(string ClusterId, string Folder)
     {
         try
         {
-            if (RestoreRequest.Of(options) is { } request && ArchiveRestore.ClusterIdOf(request) is var id && id != options.Cluster.Id)
+            if (RestoreRequest.Of(options) is { } request
+                && ArchiveRestore.ClusterIdOf(request, options.Cluster.Id) is var id && id != options.Cluster.Id)
             {
                 throw Refusal($"the restored cluster has a new id. Set actorphysics.cluster.id = {id} on every node.");
             }

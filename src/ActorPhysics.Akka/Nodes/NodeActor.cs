@@ -57,6 +57,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     /// <summary>The incarnation in which this system last had the registry open; 0 before it was opened.</summary>
     private ulong _registryIncarnation;
     private int _failedOpenings;
+    private bool _isRefused;
 
     /// <param name="started">Completed when the groups of the settings are recovered, with whether this is the first start; or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
@@ -89,6 +90,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private IEnumerable<PersistentGroup> Groups => _core?.Replicas.All.Cast<PersistentGroup>() ?? [];
+
+    private bool HasUsedStorage => _core is { Importer.HasImported: true } or { Ports.Replicas: PersistentReplicas { HasRunAny: true } };
 
     private sealed class OpenRegistry : INoSerializationVerificationNeeded
     {
@@ -124,6 +127,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _worker.Dispose();
         _core?.Dispose();
         _highest?.Dispose();
+        if (_isRefused && !HasUsedStorage)
+        {
+            _settings.Wal?.MarkUnused();
+        }
+
         _settings.Wal?.Dispose();
         _ended.TrySetResult();
     }
@@ -337,6 +345,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             }
         }
 
+        _core.Importer.Expect(Groups);
         _inbox.Requesters = new ActorRequesters(_loop, _core.Router, _roster, _calls);
         _core.Start(since: null);
         _ = CompleteStartAsync([.. Groups.Where(group => group.Origin.Charter is null || _manifest.HasSnapshotStoreChanged)], rules).PipeTo(Self);
@@ -378,7 +387,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     private void Fail(Exception cause)
     {
-        _log.Error(cause, "{0} cannot start: {1}", _settings.Node, cause.Message);
-        _started.TrySetException(cause);
+        if (_started.Task.IsCompleted || HostedNode.Of(Context.System)?.Refused is null || !StartRefusals.Is(cause))
+        {
+            _log.Error(cause, "{0} cannot start: {1}", _settings.Node, cause.Message);
+        }
+
+        _isRefused |= _started.TrySetException(cause);
     }
 }

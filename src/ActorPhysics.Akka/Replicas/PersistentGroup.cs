@@ -31,6 +31,8 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
     /// <summary>Null unless the journal is an SQLite file.</summary>
     public required SqliteHighestQuery? Highest { get; init; }
 
+    public bool HasRunAny => _children > 0;
+
     public bool MayShareStorage => true;
 
     public uint SnapshotStore => Manifest.SnapshotStore;

@@ -76,6 +76,9 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
         $"The write-ahead log in '{Folder}' has lost events: {detail} While the other nodes run, move the folder away and start this node: it copies its data from them. "
         + "Without other nodes, restore a backup.";
 
+    /// <inheritdoc cref="DataFolder.IsUnused"/>
+    public void MarkUnused() => folder.IsUnused = true;
+
     public void Fail(string reason) => _failure.TrySetResult(reason);
 
     /// <summary>Call it when no replica runs any more: the next system may start at once.</summary>

@@ -41,8 +41,10 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
     {
         RequireRegistered(node);
         (GroupOrigin Group, ReplicaId Replica)[] residents = [.. node.Replicas.Residents];
+        HostedGroup[] groups = [.. residents.Select(resident => node.Replicas.Create(resident.Group, resident.Replica))];
+        node.Importer.Expect(groups);
         long loggedAt = Stopwatch.GetTimestamp();
-        foreach (HostedGroup group in residents.Select(resident => node.Replicas.Create(resident.Group, resident.Replica)))
+        foreach (HostedGroup group in groups)
         {
             group.Load();
             node.Replicas.Add(group);

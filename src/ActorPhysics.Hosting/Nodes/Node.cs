@@ -42,6 +42,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
     private BackgroundWorker? _worker;
     private EventLoop? _loop;
     private NodeCore? _core;
+    private bool _haveReplicasRun;
     private int _stopping;
 
     /// <param name="effects">Who brings effects to the outside world, besides those that the settings name; null: nobody.</param>
@@ -91,6 +92,11 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         }
         catch (Exception fault)
         {
+            if (!_haveReplicasRun && _core?.Importer.HasImported != true)
+            {
+                _storage?.MarkUnused();
+            }
+
             await ReleaseAsync().ConfigureAwait(false);
             if (fault is StorageException or TransportConfigurationException or UnrecoverableReplicaException or NotSupportedException)
             {
@@ -240,6 +246,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
         ManifestFile manifest = _storage.ManifestFor(_options);
         manifest.Check();
+        endpoint.Probe(_options.ListenAddress);
         replicas.RecoverAll(_core);
         manifest.Save();
 
@@ -249,6 +256,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         Address = OnLoopAsync(() =>
         {
             _core.Start(_storage.TakenAt);
+            _haveReplicasRun = true;
             return endpoint.Listen(_options.ListenAddress, _core.Router, _core.Metrics);
         }).GetAwaiter().GetResult();
         if (_core.Archive is { } watch)

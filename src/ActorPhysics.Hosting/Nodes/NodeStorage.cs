@@ -71,6 +71,7 @@ internal sealed class NodeStorage : IDisposable
         }
         catch
         {
+            folder.IsUnused = true;
             folder.Dispose();
             throw;
         }
@@ -120,6 +121,9 @@ internal sealed class NodeStorage : IDisposable
         CausalItem[] spaces = [.. registry?.Causal.Values.Where(item => !item.Space.IsDeleted) ?? []];
         return spaces is [] ? [] : [.. spaces.Join(Inspect(dataFolder), item => item.Group, replay => replay.Stream.Group, (item, replay) => (item.Space.Name, replay))];
     }
+
+    /// <inheritdoc cref="DataFolder.IsUnused"/>
+    public void MarkUnused() => _folder.IsUnused = true;
 
     public ManifestFile ManifestFor(NodeOptions options) => new(_folder.Disk, _folder.Subfolder(ManifestFolder), options);
 

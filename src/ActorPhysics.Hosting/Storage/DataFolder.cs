@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Globalization;
 using System.Text;
@@ -20,6 +21,7 @@ public sealed class DataFolder : IDisposable
     private const string ProcessName = "folder.process";
 
     private readonly IDisposable _lock;
+    private readonly ConcurrentDictionary<string, bool> _isNewBySubfolder = new(StringComparer.Ordinal);
 
     private DataFolder(IDisk disk, string path, IDisposable heldLock)
     {
@@ -38,10 +40,20 @@ public sealed class DataFolder : IDisposable
     /// <summary>For all writes in the folder, so that a failed fsync of any subfolder stops the node.</summary>
     internal IDisk Disk { get; }
 
+    /// <summary>Whether it had no owner before this process took it.</summary>
+    internal bool IsNew { get; private init; }
+
+    /// <summary>
+    /// Set it if the start was refused before any replica ran. A new folder is then given back when it is disposed, so that it binds no later start
+    /// to the ids and the kind of journal of this one.
+    /// </summary>
+    internal bool IsUnused { get; set; }
+
     /// <summary>A folder inside it, created when it is missing.</summary>
     public string Subfolder(string name)
     {
         string path = System.IO.Path.Combine(Path, name);
+        _isNewBySubfolder.GetOrAdd(path, static subfolder => !Directory.Exists(subfolder));
         Create(Disk, path);
         return path;
     }
@@ -68,9 +80,10 @@ public sealed class DataFolder : IDisposable
         IDisposable heldLock = TakeLock(path);
         try
         {
+            bool isNew = !Exists(path);
             ClaimFor(disk, path, cluster, node);
             disk.SyncFolder(path);
-            return new DataFolder(disk, path, heldLock);
+            return new DataFolder(disk, path, heldLock) { IsNew = isNew };
         }
         catch (Exception fault)
         {
@@ -89,7 +102,34 @@ public sealed class DataFolder : IDisposable
     internal static bool IsOfOtherNode(string path, NodeId node) => File.ReadLines(System.IO.Path.Combine(path, OwnerName))
         .Any(line => line.StartsWith("node ", StringComparison.Ordinal) && line != FormattableString.Invariant($"node {node.Value}"));
 
-    public void Dispose() => _lock.Dispose();
+    public void Dispose()
+    {
+        if (IsUnused && IsNew && _isNewBySubfolder.Values.All(isNew => isNew))
+        {
+            IsUnused = false;
+            GiveBack();
+        }
+
+        _lock.Dispose();
+    }
+
+    /// <summary>Deletes only what this process has created.</summary>
+    private void GiveBack()
+    {
+        try
+        {
+            foreach (string subfolder in _isNewBySubfolder.Keys.Where(Directory.Exists))
+            {
+                Directory.Delete(subfolder, recursive: true);
+            }
+
+            File.Delete(System.IO.Path.Combine(Path, OwnerName));
+        }
+        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
+        {
+            // The caller reports why the start was refused.
+        }
+    }
 
     private static void Create(IDisk disk, string path)
     {

@@ -27,6 +27,13 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
     /// <summary>Whether an argument that may also name a backup file or an unpacked backup names an archive.</summary>
     public static bool IsArchive(string address) => ArchiveStores.IsRemote(address) || Directory.Exists(Path.Combine(address, ArchiveNames.Bases));
 
+    /// <summary>A text that changes whenever the archive gets a base or a point.</summary>
+    public string DescribeEnd()
+    {
+        List<BaseName> bases = archive.ListBasesAsync().GetAwaiter().GetResult();
+        return $"{bases.LastOrDefault()} {ArchiveNames.Point(archive.ListLastPointsAsync(bases).GetAwaiter().GetResult().LastOrDefault())}";
+    }
+
     /// <summary>Finds the latest restore point at or before a time, and reads all that it needs to check it.</summary>
     /// <param name="time">Null for the latest.</param>
     public RestoreChoice Find(LogTime? time)
@@ -241,7 +248,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
                     break;
                 }
 
-                if (!isPast || !chain.IsLinked(point))
+                if (!isPast || choice.Point == 0 || !chain.IsLinked(point))
                 {
                     chain.ReadLogs(point);
                 }

@@ -7,7 +7,7 @@ using RestorePlan = ActorPhysics.Wire.Protos.RestorePlan;
 namespace ActorPhysics.Hosting.Archive;
 
 /// <summary>
-/// A node's restore straight from an archive, which it only reads. The nodes agree on the point and on the new cluster's id through a plan in
+/// A node's restore straight from an archive, which it only reads. The nodes reach their <see cref="RestoreAgreement"/> in
 /// the new cluster's own archive, and record their imports there. Thread-safe; all members block.
 /// </summary>
 /// <param name="scratchFolder">Where the states lie until the node stops; null for the folder of temporary files.</param>
@@ -24,7 +24,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
 
     public bool IsHeld => Plan.Held;
 
-    public string HowToStartOver => "set another empty Archive";
+    public string HowToStartOver => RestoreAgreement.HowToStartOver;
 
     /// <summary>What is restored, for the node's log.</summary>
     public string Description =>
@@ -32,7 +32,9 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
 
     private ArchiveObjects Target => new(_target, _closing.Token);
 
-    private ArchiveReader Reader => new(new ArchiveObjects(_source, _closing.Token) { ReadRetries = ArchiveObjects.PatientRetries });
+    private ArchiveObjects Source => new(_source, _closing.Token) { ReadRetries = ArchiveObjects.PatientRetries };
+
+    private RestoreAgreement Agreement => new(request, Source, Target, TimeProvider.System);
 
     private RestorePlan Plan
     {
@@ -40,17 +42,42 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
         {
             lock (_gate)
             {
-                return _plan ??= Guarded(AgreeOnPlan);
+                return _plan ??= Guarded(Agreement.FindPlan)
+                    ?? throw new InvalidDataException($"The archive '{_target.Location}' does not have the plan of this restore.");
             }
         }
     }
 
-    /// <summary>The id of the restored cluster. The first node that asks checks the archive, and chooses for all.</summary>
+    /// <summary>The id of the restored cluster. The first node that asks checks the archive, and proposes one.</summary>
+    /// <param name="knownId">The id in the settings, which stays if it was proposed.</param>
     /// <exception cref="InvalidDataException">A store fails, or the archive cannot restore that time.</exception>
-    public static string ClusterIdOf(RestoreRequest request)
+    public static string ClusterIdOf(RestoreRequest request, string? knownId = null)
     {
         using var restore = new ArchiveRestore(request, scratchFolder: null);
-        return restore.Plan.Manifest.Cluster;
+        return Guarded(() => restore.Agreement.FindPlan() ?? restore.Agreement.Propose(knownId)).Manifest.Cluster;
+    }
+
+    /// <summary>Fixes the point for all nodes, unless another has done so. Call it before the first import.</summary>
+    /// <param name="rehearse">Reads from this source, and throws if the node could not start from it. Then nothing is fixed.</param>
+    public void Agree(string clusterId, Action rehearse)
+    {
+        lock (_gate)
+        {
+            _plan = Guarded(Agreement.FindPlan);
+            if (_plan is null)
+            {
+                Decide(Guarded(() => Agreement.TakeUp(Agreement.Propose(clusterId))), rehearse);
+            }
+            else if (_plan.Manifest.Cluster == clusterId)
+            {
+                rehearse();
+            }
+
+            if (Plan.Manifest.Cluster != clusterId)
+            {
+                throw new InvalidDataException($"Another node has begun this restore as the cluster {Plan.Manifest.Cluster}. Start this node again.");
+            }
+        }
     }
 
     public BackupManifest ReadManifest() => BackupManifest.FromMessage(Plan.Manifest);
@@ -108,38 +135,29 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
         }
     }
 
-    private RestorePlan AgreeOnPlan()
+    private void Decide(RestorePlan own, Action rehearse)
     {
-        RestorePlan plan = Target.FindAsync(ArchiveNames.RestorePlan).GetAwaiter().GetResult() is { } stored
-            ? RestorePlan.Parser.ParseFrom(stored)
-            : Target.CreateOrReadAsync(ArchiveNames.RestorePlan, Choose(), RestorePlan.Parser).GetAwaiter().GetResult();
-        bool isAsked = plan.Source == _source.Location
-            && ArchiveTime.Parse(plan.Time) == ArchiveTime.Parse(request.Time) && plan.Held == request.IsHeld;
-        return isAsked ? plan : throw new InvalidDataException(
-            $"The archive '{_target.Location}' belongs to a restore of '{plan.Source}' to {plan.Time}, {(plan.Held ? "held" : "not held")}. "
-            + $"Give all nodes the same settings. To start over, {HowToStartOver}, and use empty storage.");
-    }
-
-    private RestorePlan Choose()
-    {
-        // The plan is looked for again, because the nodes that were quicker may serve by now.
-        if (Target.FindAsync(ArchiveNames.Owner).GetAwaiter().GetResult() is not null
-            && Target.FindAsync(ArchiveNames.RestorePlan).GetAwaiter().GetResult() is null)
+        RestorePlan? decided = null;
+        _plan = own;
+        try
         {
-            throw new InvalidDataException($"The archive '{_target.Location}' is in use. A restored cluster needs an empty one.");
+            rehearse();
+            decided = Guarded(() => Agreement.Decide(own));
         }
-
-        RestoreChoice choice = Reader.Find(ArchiveTime.Parse(request.Time));
-        return new RestorePlan
+        catch (InvalidDataException)
         {
-            Source = _source.Location,
-            Time = request.Time,
-            Base = choice.Base.ToString(),
-            Point = choice.Point,
-            Manifest = RestoreFolder.UnderNewId(choice.Manifest, DateTimeOffset.UtcNow).ToMessage(),
-            Held = request.IsHeld,
-            Warnings = { choice.Warnings },
-        };
+            Agreement.Drop(own);
+            throw;
+        }
+        finally
+        {
+            _plan = decided;
+            if (decided?.Base != own.Base || decided.Point != own.Point)
+            {
+                _spool?.Dispose();
+                _spool = null;
+            }
+        }
     }
 
     private GroupSpool Fetch()
@@ -147,7 +165,8 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
         var spool = GroupSpool.In(scratchFolder);
         try
         {
-            Reader.Fetch(new RestoreChoice(BaseName.Parse(Plan.Base)!.Value, Plan.Point, ReadManifest()), spool);
+            var choice = new RestoreChoice(BaseName.Parse(Plan.Base)!.Value, Plan.Point, ReadManifest());
+            new ArchiveReader(Source).Fetch(choice, spool).Run();
             return spool;
         }
         catch

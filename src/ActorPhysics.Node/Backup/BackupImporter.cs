@@ -16,8 +16,14 @@ internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDi
 {
     private readonly ArchiveRestore? _archive =
         RestoreRequest.Of(options) is { } request ? new ArchiveRestore(request, ports.DataFolder ?? options.Store.Dir) : null;
+    private HostedGroup[] _expected = [];
+    private HostedGroup? _rehearsing;
+    private UnrecoverableReplicaException? _refusal;
     private BackupManifest? _manifest;
     private Dictionary<GroupId, BackupGroup>? _groups;
+
+    /// <summary>Whether this run has imported a replica and recorded that outside the node's storage.</summary>
+    public bool HasImported { get; private set; }
 
     private ConfigEpoch? Generation => RestoreFolder.GenerationOf(options.Cluster.Id);
 
@@ -26,6 +32,9 @@ internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDi
         && group.Origin.Recovery is null
         && group.Origin.Founding.Find(group.Replica) is not null
         && (Generation is not { } generation || group.Id.CompareTo(RestoredConfig.LastGroupBefore(generation)) <= 0);
+
+    /// <summary>Names the replicas that the node starts with. It then imports none of the configured groups unless it can import all.</summary>
+    public void Expect(IEnumerable<HostedGroup> groups) => _expected = [.. groups.Where(group => group.Origin.Charter is null && AppliesTo(group))];
 
     /// <summary>Call before the replica is recovered. It blocks.</summary>
     /// <exception cref="UnrecoverableReplicaException">The folder is missing, damaged or read-only, or the settings do not fit it.</exception>
@@ -38,15 +47,13 @@ internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDi
 
         string path = options.Cluster.RestoreFrom!;
         using ReplicaStorage storage = group.Node.Ports.Replicas.Open(group.Stream);
-        if (!storage.HasRun && ReplicaImport.IsDue(storage.Journal, group.Stream, out JournalEnd replay))
-        {
-            Import(group, path, storage, replay);
-        }
-
+        bool isImported = !storage.HasRun && ReplicaImport.IsDue(storage.Journal, group.Stream, out JournalEnd replay)
+            && Import(group, path, storage, replay);
         try
         {
             // At every start, because a crash may come between the import and its marker.
             SourceAt(path).MarkImported(Generation.GetValueOrDefault(), group.Node.Id, group.Id);
+            HasImported |= isImported;
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -91,46 +98,91 @@ internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDi
     private static UnrecoverableReplicaException Refusal(HostedGroup group, string path, string reason) =>
         new($"Group {group.Id.Value} cannot be restored from '{path}': {reason}") { IsCausedBySettings = true };
 
-    private void Import(HostedGroup group, string path, ReplicaStorage storage, JournalEnd replay)
+    private ReplicaImport ImportOf(HostedGroup group, BackupManifest manifest, IRestoreSource source)
     {
         GroupConfiguration founding = group.Origin.Founding;
 
         // With discovery each node lists only itself, and the founders are all that the nodes agree on.
-        IEnumerable<NodeId> nodes = options.Cluster.Discovery is null ? options.Cluster.Nodes.Select(node => node.Id) : founding.Members.Select(member => member.Node);
+        IEnumerable<NodeId> nodes = options.Cluster.Discovery is null
+            ? options.Cluster.Nodes.Select(node => node.Id)
+            : founding.Members.Select(member => member.Node);
+        return new ReplicaImport(group.Settings, founding, Generation!.Value, [.. nodes.Order()])
+        {
+            SkippedSpaces = manifest.SkippedSpaces,
+            MajoritySpaces = manifest.MajoritySpaces,
+            IsHeld = source.IsHeld,
+        };
+    }
+
+    /// <summary>Comes before the first import, so that a start which is refused leaves neither a plan nor a marker.</summary>
+    private BackupManifest Begin(IRestoreSource source, NodeCore node)
+    {
+        if (_archive is null)
+        {
+            Rehearse(source);
+            return Checked(source.ReadManifest());
+        }
+
+        _archive.Agree(options.Cluster.Id, () => Rehearse(source));
+        NodeLog.Recovery(node.Logger, $"the cluster {options.Cluster.Id} starts with {_archive.Description}");
+        return Checked(source.ReadManifest());
+    }
+
+    private void Rehearse(IRestoreSource source)
+    {
+        BackupManifest manifest = Checked(source.ReadManifest());
+        foreach (HostedGroup group in _expected.IntersectBy(manifest.Groups.Select(each => each.Id), group => group.Id))
+        {
+            if (!source.WasImported(Generation!.Value, group.Node.Id, group.Id))
+            {
+                _rehearsing = group;
+                using Stream state = source.OpenState(group.Id);
+                ImportOf(group, manifest, source).Rehearse(state);
+                _rehearsing = null;
+            }
+        }
+    }
+
+    /// <returns>Whether the replica has got a state.</returns>
+    private bool Import(HostedGroup group, string path, ReplicaStorage storage, JournalEnd replay)
+    {
+        if (_refusal is not null)
+        {
+            throw _refusal;
+        }
+
         try
         {
             IRestoreSource folder = SourceAt(path);
-            if (_manifest is null && _archive is not null)
-            {
-                NodeLog.Recovery(group.Node.Logger, $"the cluster {_archive.ReadManifest().Cluster} starts with {_archive.Description}");
-            }
-
-            _manifest ??= Checked(folder.ReadManifest());
+            _manifest ??= Begin(folder, group.Node);
             _groups ??= _manifest.Groups.ToDictionary(each => each.Id);
             if (folder.WasImported(Generation!.Value, group.Node.Id, group.Id))
             {
                 string loss = $"it imported the backup before, and its journal is gone (to start the whole cluster over, {folder.HowToStartOver})";
                 ReplicaImport.WriteLoss(loss, replay, storage.Journal);
             }
-            else if (_groups.TryGetValue(founding.Group, out BackupGroup? source))
+            else if (_groups.TryGetValue(group.Id, out BackupGroup? source))
             {
                 using Stream state = folder.OpenState(source.Id);
-                var import = new ReplicaImport(group.Settings, founding, Generation!.Value, [.. nodes.Order()])
-                {
-                    SkippedSpaces = _manifest.SkippedSpaces,
-                    MajoritySpaces = _manifest.MajoritySpaces,
-                    IsHeld = folder.IsHeld,
-                };
+                ReplicaImport import = ImportOf(group, _manifest, folder);
                 if (import.Write(state, source.Incarnation, replay, storage.Journal, storage.Snapshots) is { } warning)
                 {
                     NodeLog.Recovery(group.Node.Logger, $"the backup of group {group.Id.Value} {warning}");
                 }
+
+                return true;
             }
+
+            return false;
         }
         catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException or InvalidDataException)
         {
             string remedy = fault is InvalidDataException ? "" : " If the restored cluster serves already, remove the setting cluster.restore-from.";
-            throw Refusal(group, path, fault.Message + remedy);
+            UnrecoverableReplicaException refusal = Refusal(_rehearsing ?? group, path, fault.Message + remedy);
+
+            // The start has failed with this group, so the next one must not begin the restore.
+            _refusal = _manifest is null && _expected.Contains(group) ? refusal : null;
+            throw refusal;
         }
     }
 

@@ -7,6 +7,7 @@ using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Handshake;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Nodes;
 
@@ -28,6 +29,15 @@ internal sealed class TcpEndpoint
     public EventLoop Loop { get; }
 
     public PeerConnections Peers { get; }
+
+    /// <inheritdoc cref="Listener.Probe"/>
+    public void Probe(HostPort address)
+    {
+        foreach (IPEndPoint each in ListenAddresses.Resolve(address, NullLogger.Instance))
+        {
+            Listener.Probe(each, hasTls: Peers.Credentials is not null);
+        }
+    }
 
     /// <summary>Binds the port. Call it on <see cref="Loop"/>.</summary>
     /// <exception cref="TransportConfigurationException">The address is in use, unknown, or not allowed without TLS.</exception>

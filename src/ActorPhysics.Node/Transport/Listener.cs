@@ -47,20 +47,7 @@ public sealed class Listener(
     /// <exception cref="TransportConfigurationException">The address is not allowed without TLS, not this machine's, or in use.</exception>
     public void Listen(IPEndPoint address)
     {
-        LoopbackRule.Require(address, credentials is not null, "Listening at");
-        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            socket.Bind(address);
-            socket.Listen(Backlog);
-            socket.Blocking = false;
-        }
-        catch (SocketException cause)
-        {
-            socket.Dispose();
-            throw new TransportConfigurationException($"Listening at {address} is impossible: {Describe(cause)}", cause);
-        }
-
+        Socket socket = Bind(address, hasTls: credentials is not null, listens: true);
         if (_sockets.Count == 0)
         {
             Address = socket.LocalEndPoint;
@@ -100,6 +87,32 @@ public sealed class Listener(
         }
 
         _sockets.Clear();
+    }
+
+    /// <summary>Finds what would keep a listener from this address, without taking a connection.</summary>
+    /// <inheritdoc cref="Listen" path="/exception"/>
+    internal static void Probe(IPEndPoint address, bool hasTls) => Bind(address, hasTls, listens: false).Dispose();
+
+    private static Socket Bind(IPEndPoint address, bool hasTls, bool listens)
+    {
+        LoopbackRule.Require(address, hasTls, "Listening at");
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.Bind(address);
+            if (listens)
+            {
+                socket.Listen(Backlog);
+            }
+
+            socket.Blocking = false;
+            return socket;
+        }
+        catch (SocketException cause)
+        {
+            socket.Dispose();
+            throw new TransportConfigurationException($"Listening at {address} is impossible: {Describe(cause)}", cause);
+        }
     }
 
     private static string Describe(SocketException cause) => cause.SocketErrorCode switch

@@ -166,7 +166,7 @@ public sealed class ContinuousBackupTests : IDisposable
         Assert.Contains("'sum' cannot replay the archived commands: this build gives other results", refusal.Message, StringComparison.Ordinal);
 
         await using HostCluster same =
-            ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive + "-again", nodes: 1, SumGroup, new Build().AddTo);
+            ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive, nodes: 1, SumGroup, new Build().AddTo);
         await same.StartAsync();
         Assert.Equal(8, await SumAsync(same, 1));
     }
