@@ -35,7 +35,7 @@ public sealed class Probe(TimeProvider time) : Entity<ProbeState>
         "clear items" => Do(Items.Clear),
         "delete" => Do(Delete),
         "read items" => $"{await Items.CountAsync()} {await Items.ReadAsync().CountAsync()} {await Items.GetAsync("001")}",
-        "forget an await" => Do(CopyItem),
+        "forget an await" => Do(() => CopyItem()),
         "read the clock" => $"{time.GetUtcNow() >= Now}",
         "read an ambient value" => Ambient.Value ?? "none",
         "read a request value" => RequestValues.Get("tenant") ?? "none",
