@@ -115,7 +115,10 @@ public sealed class ActorPhysicsReadJournal :
     {
         // Retention never trims an actor's stream, so a cliff concerns only other streams of the space, which are skipped anyway.
         Action<StreamCliffException> ignore = _ => { };
-        Action<ulong> warn = _ => _log.Warning("The query from offset {0} may have read events that the journal no longer has, as after a restore. It goes on with new events.", after);
+        Action<ulong> warn = _ => _log.Warning(
+            "The query from offset {0} may have read events that the journal no longer has, as after a restore. "
+            + "It goes on with new events, unless the offset names a lost one.",
+            after);
         IAsyncEnumerable<FeedEvent> feed = streams.EnumerateFeedAsync(tag, after, ignore, warn, isLive, cancellation);
         var previous = new VectorOffset(after);
         await foreach (FeedEvent item in feed.ConfigureAwait(false))

@@ -23,9 +23,9 @@ public sealed class VectorOffset : Offset
         ? FeedOffset.Parse(Value).CompareTo(FeedOffset.Parse(vector.Value))
         : throw new InvalidOperationException($"A {nameof(VectorOffset)} can only be compared with another.");
 
-    public override bool Equals(object? obj) => obj is VectorOffset other && other.Value == Value;
+    public override bool Equals(object? obj) => obj is VectorOffset other && CompareTo(other) == 0;
 
-    public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Value);
+    public override int GetHashCode() => FeedOffset.Parse(Value).GetHashCode();
 
     public override string ToString() => Value;
 }

@@ -5,6 +5,8 @@ namespace ActorPhysics.Client.Connections;
 /// <summary>One node's address and the connection to it, when there is one. Guarded by the gate.</summary>
 internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConfigured)
 {
+    private static long _connections;
+
     private Task<NodeConnection>? _connecting;
 
     public NodeAddress Address { get; } = address;
@@ -50,7 +52,14 @@ internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConf
         }
     }
 
-    public NodeConnection Attach(NodeConnection connection) => Connection = connection;
+    /// <summary>Rises with each connection that any link of this process makes.</summary>
+    public long ConnectionNumber { get; private set; }
+
+    public NodeConnection Attach(NodeConnection connection)
+    {
+        ConnectionNumber = Interlocked.Increment(ref _connections);
+        return Connection = connection;
+    }
 }
 
 /// <summary>A node could not be connected; the message names it and says why.</summary>

@@ -5,8 +5,8 @@ using ActorPhysics.Core.Space;
 namespace ActorPhysics.Client.Streams;
 
 /// <summary>
-/// How far a feed has been read: one position for each key range of the space. It names no shard, so it stays valid through splits, merges and moves.
-/// Store it as text, and use it only with the space that it came from.
+/// How far a feed has been read: one position for each key range of the space. It stays valid through splits, merges and moves.
+/// Store it as text, and use it only with the space that it came from. It also tells whether that space still has the events that were read.
 /// </summary>
 public sealed class FeedOffset : IEquatable<FeedOffset>, IComparable<FeedOffset>
 {
@@ -19,13 +19,25 @@ public sealed class FeedOffset : IEquatable<FeedOffset>, IComparable<FeedOffset>
     /// <summary>Before all events.</summary>
     public static FeedOffset Start { get; } = new([KeyRange.All], [UInt128.Zero]);
 
+    /// <summary>It does not count in comparisons.</summary>
+    internal FeedHistory History { get; init; } = FeedHistory.Unknown;
+
+    /// <summary>The text without the history, which release 0.4.0 can read: each position, followed by the end of its range.</summary>
+    internal string Positions =>
+        "v1" + string.Concat(Segments().Select(each => string.Create(CultureInfo.InvariantCulture, $"-{each.Position:x}-{Format(each.Range.To)}")));
+
     /// <exception cref="FormatException">The text is not a result of <see cref="ToString"/>.</exception>
     public static FeedOffset Parse(string text) => TryParse(text, out FeedOffset? offset) ? offset : throw new FormatException($"'{text}' is not a feed offset.");
 
     public static bool TryParse([NotNullWhen(true)] string? text, [NotNullWhen(true)] out FeedOffset? offset)
     {
         offset = null;
-        if (text?.Split('-') is not ["v1", .. var words, "end"] || words.Length % 2 == 0)
+        if (text?.Split(FeedHistory.Mark, 2) is not [var head, ..] || !FeedHistory.TryParse(text.AsSpan(head.Length), out FeedHistory? history))
+        {
+            return false;
+        }
+
+        if (head.Split('-') is not ["v1", .. var words, "end"] || words.Length % 2 == 0)
         {
             return false;
         }
@@ -45,12 +57,12 @@ public sealed class FeedOffset : IEquatable<FeedOffset>, IComparable<FeedOffset>
             ranges[i] = range;
         }
 
-        offset = new FeedOffset(ranges, positions);
+        offset = new FeedOffset(ranges, positions) { History = history };
         return true;
     }
 
-    /// <summary>Each position, followed by the end of its range.</summary>
-    public override string ToString() => "v1" + string.Concat(Segments().Select(each => string.Create(CultureInfo.InvariantCulture, $"-{each.Position:x}-{Format(each.Range.To)}")));
+    /// <summary>The text to store. Its length grows with the number of shards.</summary>
+    public override string ToString() => Positions + History;
 
     /// <summary>A total order in which the offsets of one reading rise. Between separate readings, a higher offset need not have seen more.</summary>
     public int CompareTo(FeedOffset? other)
@@ -84,6 +96,8 @@ public sealed class FeedOffset : IEquatable<FeedOffset>, IComparable<FeedOffset>
     public static bool operator >(FeedOffset? a, FeedOffset? b) => b < a;
     public static bool operator <=(FeedOffset? a, FeedOffset? b) => !(b < a);
     public static bool operator >=(FeedOffset? a, FeedOffset? b) => !(a < b);
+
+    internal FeedOffset With(FeedHistory history) => new(_ranges, _positions) { History = history };
 
     /// <summary>The ranges, with neighbours at the same position joined.</summary>
     internal List<(KeyRange Range, UInt128 Position)> Segments()

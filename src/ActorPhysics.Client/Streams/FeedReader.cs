@@ -20,9 +20,17 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     private KeyRange[]? _ranges;
     private ShardReply[] _clocks = [];
     private bool _hasReportedLoss;
+    private FeedHistory _history = after.History;
 
     /// <summary>Resumes the feed after the entry that was returned last.</summary>
-    public FeedOffset Offset => new(_ranges ??= Array.ConvertAll(_cursors, cursor => cursor.Range), Array.ConvertAll(_cursors, cursor => cursor.Position));
+    public FeedOffset Offset =>
+        new(_ranges ??= Array.ConvertAll(_cursors, cursor => cursor.Range), Array.ConvertAll(_cursors, cursor => cursor.Position))
+        {
+            History = _history,
+        };
+
+    /// <summary>Ends the reading if the history is no longer the one that was followed. Null for a position that the cluster keeps.</summary>
+    public FeedCheck? Check { get; init; }
 
     /// <summary>Whether the reading fails once it meets a second shard. Until then, positions only rise.</summary>
     public bool NeedsOneShard { get; init; }
@@ -33,7 +41,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     public async Task<FeedOffset> FindEndAsync(CancellationToken cancellation)
     {
         await BeginPassAsync(cancellation).ConfigureAwait(false);
-        return new FeedOffset([.. _cursors.Select(cursor => cursor.Range)], [.. _cursors.Select(cursor => cursor.End is { } end ? After(end) : cursor.Position)]);
+        return OffsetAt(cursor => cursor.End).With(_history);
     }
 
     public async IAsyncEnumerable<FeedEntry> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -58,8 +66,16 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     }
 
     /// <summary>The next entry; null at the end of a pass.</summary>
-    public async ValueTask<FeedEntry?> TakeAsync(CancellationToken cancellation) =>
-        (await NextCursorAsync(cancellation).ConfigureAwait(false))?.Take();
+    public async ValueTask<FeedEntry?> TakeAsync(CancellationToken cancellation)
+    {
+        FeedEntry? entry = (await NextCursorAsync(cancellation).ConfigureAwait(false))?.Take();
+        if (entry is not null && Check?.AnchorOf(entry) is { } anchor)
+        {
+            _history = _history.With(anchor);
+        }
+
+        return entry;
+    }
 
     /// <summary>After a pass: ends when another one may find something.</summary>
     /// <inheritdoc cref="ChangeWatch.WaitAsync"/>
@@ -109,31 +125,43 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             let shared = part.Range?.Intersect(segment.Range)
             where shared is not null
             select new Cursor(shared.Value, segment.Position, segment.Position, part.End));
-        ReportLostOffset(clocks);
         _clocks = clocks;
+        ReportLostOffset();
+        if (Check is { } check)
+        {
+            ShardAnswer[] answers = Array.ConvertAll(clocks, shard => shard.Answer);
+            _history = await _watch.AskAsync(() => check.ConfirmAsync(Offset, answers, cancellation), cancellation).ConfigureAwait(false)
+                ?? throw check.Loss(OffsetAt(StartOfGapAt));
+        }
     }
 
     private static UInt128 PositionOf(FeedEntry entry) => new(entry.Clock, entry.Group);
 
     private static UInt128 After(ulong clock) => new(clock, ulong.MaxValue);
 
-    private void ReportLostOffset(ShardReply[] clocks)
+    /// <param name="clockOf">Null keeps the cursor's position.</param>
+    private FeedOffset OffsetAt(Func<Cursor, ulong?> clockOf) => new(
+        Array.ConvertAll(_cursors, cursor => cursor.Range),
+        Array.ConvertAll(_cursors, cursor => clockOf(cursor) is { } clock ? After(clock) : cursor.Position));
+
+    /// <summary>Null unless the cursor has a clock that its shard never showed.</summary>
+    private ulong? StartOfGapAt(Cursor cursor) =>
+        Array.Find(_clocks, shard => shard.Range.Intersect(cursor.Range) is not null)?.StartOfGapAt((ulong)(cursor.Position >> 64));
+
+    private void ReportLostOffset()
     {
-        if (OnLostOffset is null || _hasReportedLoss)
+        if ((OnLostOffset is null && Check is null) || _hasReportedLoss || _cursors.Min(StartOfGapAt) is not { } kept)
         {
             return;
         }
 
-        IEnumerable<ulong?> losses =
-            from shard in clocks
-            from cursor in _cursors
-            where shard.Range.Intersect(cursor.Range) is not null
-            select shard.StartOfGapAt((ulong)(cursor.Position >> 64));
-        if (losses.Min() is { } kept)
+        if (OnLostOffset is null)
         {
-            _hasReportedLoss = true;
-            OnLostOffset(kept);
+            throw Check!.Loss(OffsetAt(StartOfGapAt));
         }
+
+        _hasReportedLoss = true;
+        OnLostOffset(kept);
     }
 
     private async ValueTask<Cursor?> NextCursorAsync(CancellationToken cancellation)

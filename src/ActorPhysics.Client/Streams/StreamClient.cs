@@ -153,6 +153,7 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     /// <param name="tag">Only the events with this tag; null for all.</param>
     /// <param name="after">The offset of the last event that was processed; null for the start.</param>
     /// <param name="onCliff">Is told where retention took events, and the feed goes on. If null, the exception is thrown instead.</param>
+    /// <exception cref="FeedOffsetLostException">The space no longer has the history that the offset comes from.</exception>
     public IAsyncEnumerable<FeedEvent> ReadFeedAsync(
         string? tag = null, FeedOffset? after = null, Action<StreamCliffException>? onCliff = null, CancellationToken cancellation = default) =>
         EnumerateFeedAsync(tag, after, onCliff, onLostOffset: null, isLive: false, cancellation);
@@ -164,7 +165,8 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
         EnumerateFeedAsync(tag, after, onCliff, onLostOffset: null, isLive: true, cancellation);
 
     /// <summary>Returns the offset after all events appended so far, for any feed.</summary>
-    public Task<FeedOffset> FeedEndAsync(CancellationToken cancellation = default) => new FeedReader(Feeds, new ReadFeed(), FeedOffset.Start, isLive: false).FindEndAsync(cancellation);
+    public Task<FeedOffset> FeedEndAsync(CancellationToken cancellation = default) =>
+        new FeedReader(Feeds, new ReadFeed(), FeedOffset.Start, isLive: false) { Check = new StreamFeedCheck(Feeds) }.FindEndAsync(cancellation);
 
     /// <summary>Stores bytes beside a stream, such as a part of a snapshot. Blobs move with their stream; feeds and retention ignore them.</summary>
     public async Task PutBlobAsync(string stream, string key, ReadOnlyMemory<byte> data, CancellationToken cancellation = default) =>
@@ -259,7 +261,11 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     internal async IAsyncEnumerable<FeedEvent> EnumerateFeedAsync(
         string? tag, FeedOffset? after, Action<StreamCliffException>? onCliff, Action<ulong>? onLostOffset, bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var reader = new FeedReader(Feeds, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, after ?? FeedOffset.Start, isLive) { OnLostOffset = onLostOffset };
+        var reader = new FeedReader(Feeds, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, after ?? FeedOffset.Start, isLive)
+        {
+            Check = new StreamFeedCheck(Feeds),
+            OnLostOffset = onLostOffset,
+        };
         onCliff ??= cliff => throw cliff;
         await foreach (FeedEntry entry in reader.ReadAsync(cancellation).ConfigureAwait(false))
         {

@@ -39,3 +39,17 @@ public sealed class StreamCliffException(string stream, long missingFrom, long m
     public FeedOffset? ResumeOffset { get; init; }
     public override bool MayHaveTakenEffect => false;
 }
+
+/// <summary>The space no longer has the history that a feed's offset comes from, so events that were read may be lost.</summary>
+public sealed class FeedOffsetLostException : RequestException
+{
+    internal FeedOffsetLostException(string space, FeedOffset resumeOffset)
+        : base(
+            $"The offset in space '{space}' is of another cluster, or from before a restore, a forced recovery or a return to older disks, "
+            + $"which may have taken events back. Rebuild what you made of them, or keep it and resume at {resumeOffset}.") =>
+        ResumeOffset = resumeOffset;
+
+    /// <summary>Accepts the loss, and goes on with the events that were appended later.</summary>
+    public FeedOffset ResumeOffset { get; }
+    public override bool MayHaveTakenEffect => false;
+}

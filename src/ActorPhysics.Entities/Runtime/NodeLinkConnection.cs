@@ -38,7 +38,9 @@ internal sealed class NodeLinkConnection : MessageConnection
     protected override bool HasRoomFor(int payloadBytes) => InFlight.Count <= _node.Options.Limits.MaxPendingRequestsPerConnection / 4 * 3;
 
     protected override void Write(PendingRequest request, in ClientRequest envelope) =>
-        _requests.Add(new Request(envelope.RequestId, envelope.Group, envelope.Kind, request.EncodeOperation(), TimeSpan.FromMilliseconds(envelope.PatienceMs)));
+        _requests.Add(new Request(
+            envelope.RequestId, envelope.Group, envelope.Kind, request.EncodeOperation(), TimeSpan.FromMilliseconds(envelope.PatienceMs),
+            envelope.Token.ToArray()));
 
     private void Send(Request request)
     {
@@ -53,11 +55,13 @@ internal sealed class NodeLinkConnection : MessageConnection
         }
         else
         {
-            _node.Requests.Ask(Node, request.Group, request.Kind, request.Operation, request.Timeout, answer => OnAnswer(request.Id, answer), isCounted: false);
+            _node.Requests.Ask(
+                Node, request.Group, request.Kind, request.Operation, request.Timeout, answer => OnAnswer(request.Id, answer), isCounted: false,
+                request.Token);
         }
     }
 
     private void OnAnswer(RequestId request, PeerAnswer answer) => Receive(answer.ToResponse() with { RequestId = request }, answer.Proof);
 
-    private readonly record struct Request(RequestId Id, GroupId Group, RequestKind Kind, byte[] Operation, TimeSpan Timeout);
+    private readonly record struct Request(RequestId Id, GroupId Group, RequestKind Kind, byte[] Operation, TimeSpan Timeout, byte[] Token);
 }

@@ -13,7 +13,7 @@ namespace ActorPhysics.Entities.Watches;
 
 /// <summary>
 /// Notes the end of the change feed, lists the states that have not changed since, and follows the feed from there. So no state comes twice or goes back.
-/// A token is a feed offset, during the listing the last listed key, and the id of the cluster, which a restore changes.
+/// A token is a feed offset, during the listing the last listed key, the offset's history, and the id of the cluster, which a restore changes.
 /// </summary>
 /// <param name="watched">"type/", or one entity's key.</param>
 /// <param name="prefix">Null for one entity.</param>
@@ -22,6 +22,7 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
     private static readonly TimeSpan PauseWithoutNotifier = TimeSpan.FromMilliseconds(100);
 
     private readonly (FeedOffset? Offset, ByteString? ListedThrough) _start = Parse(token?.Split('~')[0]);
+    private readonly FeedHistory _history = ParseHistory(token);
 
     public async IAsyncEnumerable<(ByteString Key, ByteString State, string Token)> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -30,28 +31,35 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         string cluster = caller.Client.GetCore().Cluster is { IsKnown: true } id ? $"~{id}" : "";
         if (offset is not null && !token!.EndsWith(cluster, StringComparison.Ordinal))
         {
-            throw new EntityException(EntityFailure.Cliff, "The token is of another cluster, or from before a restore. Watch again without a token.");
+            throw ChangeFeedCheck.LostToken();
         }
 
-        ShardingKind kind = (await caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false)).Kind;
+        ShardMap map = await caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
+        ShardingKind kind = map.Kind;
         var feed = new ReadFeed { Tag = watched };
         var source = new FeedSource(caller.Client, caller.Space, entities.Timeout, EntityRequests.MaxPageRows)
         {
             Encode = static request => EntityRequests.Encode(new EntityRequest { Feed = request }),
-            Range = prefix is null && kind == ShardingKind.Hash ? RangeOf(HashPoint.Of(watched.Span)) : KeyRange.All,
+            Range = prefix is null && kind == ShardingKind.Hash ? EntityFeedCheck.RangeOf(HashPoint.Of(watched.Span)) : KeyRange.All,
         };
-        offset ??= await new FeedReader(source, feed, FeedOffset.Start, isLive: false).FindEndAsync(cancellation).ConfigureAwait(false);
-        (List<(KeyRange Range, UInt128 Position)> positions, string start) = (offset.Segments(), offset.ToString());
+        var check = new ChangeFeedCheck(source, watched, prefix);
+        var opening = new FeedReader(source, feed, offset?.With(_history) ?? FeedOffset.Start, isLive: false) { Check = check };
+        FeedOffset end = await opening.FindEndAsync(cancellation).ConfigureAwait(false);
+        FeedHistory history = end.History;
+        offset ??= end;
+        (List<(KeyRange Range, UInt128 Position)> positions, string start) = (offset.Segments(), offset.Positions);
         while (listedThrough is not null)
         {
             (List<EntityRow> rows, listedThrough) = await ListAsync(listedThrough, cancellation).ConfigureAwait(false);
             foreach (EntityRow row in rows.Where(row => row.ChangedAt <= positions.Find(each => each.Range.Contains(kind, row.Key.Span)).Position >> 64))
             {
-                yield return (row.Key, row.State, $"{start}.{Base64Url.EncodeToString(row.Key.Span)}{cluster}");
+                FeedAnchor anchor = ChangeFeedCheck.AnchorOf(row.Key, row.ChangedAt, map.Find(row.Key.Span).Group.Value);
+                history = row.ChangedAt == 0 ? history : history.With(anchor);
+                yield return (row.Key, row.State, $"{start}.{Base64Url.EncodeToString(row.Key.Span)}~{history}{cluster}");
             }
         }
 
-        var reader = new FeedReader(source, feed, offset, isLive: true);
+        var reader = new FeedReader(source, feed, offset.With(history), isLive: true) { Check = check };
         await foreach (FeedEntry change in FollowAsync(reader, cancellation).ConfigureAwait(false))
         {
             if (change.Stream.IsEmpty)
@@ -61,7 +69,8 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
 
             if (prefix is null || change.Stream.Span.StartsWith(prefix.Span))
             {
-                yield return (change.Stream, change.Event.Data, $"{reader.Offset}{cluster}");
+                offset = reader.Offset;
+                yield return (change.Stream, change.Event.Data, $"{offset.Positions}~{offset.History}{cluster}");
             }
         }
     }
@@ -71,10 +80,17 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         null or [""] => (null, ByteString.Empty),
         [var text] when FeedOffset.TryParse(text, out FeedOffset? offset) => (offset, null),
         [var text, var key] when FeedOffset.TryParse(text, out FeedOffset? offset) && Base64Url.IsValid(key) => (offset, ByteString.CopyFrom(Base64Url.DecodeFromChars(key))),
-        _ => throw new EntityException(EntityFailure.InvalidRequest, "The token is not one of a watch."),
+        _ => throw Malformed(),
     };
 
-    private static KeyRange RangeOf(HashPoint point) => KeyRange.TryCreate(KeyPoint.At(point), KeyPoint.At(new HashPoint(unchecked(point.Value + 1)))) ?? KeyRange.All;
+    /// <summary>A token of release 0.4.0 has none, and that release passes over it.</summary>
+    private static FeedHistory ParseHistory(string? token)
+    {
+        string text = token?.Split('~') is [_, [FeedHistory.Mark, ..] part, ..] ? part : "";
+        return FeedHistory.TryParse(text, out FeedHistory? history) ? history : throw Malformed();
+    }
+
+    private static EntityException Malformed() => new(EntityFailure.InvalidRequest, "The token is not one of a watch.");
 
     /// <summary>Makes a pass through the feed whenever the client's notifier has seen a change for this watch.</summary>
     private async IAsyncEnumerable<FeedEntry> FollowAsync(FeedReader reader, [EnumeratorCancellation] CancellationToken cancellation)

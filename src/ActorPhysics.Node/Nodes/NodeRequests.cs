@@ -28,16 +28,20 @@ internal sealed class NodeRequests : Requester, INodeRequests
         Ask(node, group, kind, operation, patience, answer, isCounted: true);
 
     /// <param name="isCounted">See <see cref="OpenRequests.Begin"/>.</param>
-    public void Ask(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer, bool isCounted)
+    /// <param name="token">Of a causal session.</param>
+    public void Ask(
+        NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer, bool isCounted,
+        ReadOnlySpan<byte> token = default)
     {
         NodeId via = node == Node ? default : Detours.ViaOf(node);
         if (via == default)
         {
-            AskDirectly(node, group, kind, operation, patience, answer, isCounted);
+            AskDirectly(node, group, kind, operation, patience, answer, isCounted, token);
             return;
         }
 
-        byte[] request = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(RequestOf(default, group, kind, operation, patience));
+        byte[] request = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(
+            RequestOf(default, group, kind, operation, patience) with { Token = token });
         byte[] relay = ProtoEncoding.ToArray<RelayOperation.Encoder, RelayOperation>(new RelayOperation { Origin = Node, Target = node, Request = request });
         AskDirectly(via, default, RequestKind.Relay, relay, patience, answer, isCounted);
     }
@@ -51,7 +55,9 @@ internal sealed class NodeRequests : Requester, INodeRequests
 
     public bool IsWaitingFor(NodeId node) => _open.IsWaitingFor(node);
 
-    public void AskDirectly(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer, bool isCounted = true)
+    public void AskDirectly(
+        NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer,
+        bool isCounted = true, ReadOnlySpan<byte> token = default)
     {
         RequestId id = isCounted ? default : _open.Begin(node, patience, answer, isCounted);
         if (isCounted && !_open.TryBegin(node, patience, answer, out id))
@@ -59,7 +65,7 @@ internal sealed class NodeRequests : Requester, INodeRequests
             return;
         }
 
-        ClientRequest request = RequestOf(id, group, kind, operation, patience);
+        ClientRequest request = RequestOf(id, group, kind, operation, patience) with { Token = token };
         if (node == Node)
         {
             _core.Router.Accept(this, request);
