@@ -85,7 +85,7 @@ public sealed class EntityEvents<TEvent>
 
     /// <summary>Yields the events of all entities from the first on, and then waits for new ones. It outlasts failovers and splits.</summary>
     /// <param name="after">An <see cref="EntityEvent{TEvent}.Token"/>, to go on from there without a gap or a repeat.</param>
-    /// <exception cref="EntityException">This build cannot read an event, or the token is from before a restore.</exception>
+    /// <exception cref="EntityException">This build cannot read an event, or the cluster has lost the history that it has followed.</exception>
     public IAsyncEnumerable<EntityEvent<TEvent>> FollowAsync(string? after = null, CancellationToken cancellation = default) =>
         ReadFeedAsync(after, new ReadGate(_entities, _type, EntityReadKind.Events), cancellation);
 
@@ -114,10 +114,15 @@ public sealed class EntityEvents<TEvent>
     public Task ConsumeAsync(string name, Func<EntityEvent<TEvent>, CancellationToken, Task> handle, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(handle);
-        return ConsumerOf(name).RunAsync((stored, token) => HandleAsync(name, stored, happened => handle(happened, token)), cancellation);
+        NamedConsumer consumer = ConsumerOf(name);
+        EventAttempts attempts = AttemptsOf(new ConsumerId(_type.Name, name, IsProjection: false), cancellation);
+        return consumer.RunAsync(attempts, (stored, token) => HandleAsync(name, stored, happened => handle(happened, token)), cancellation);
     }
 
-    internal NamedConsumer ConsumerOf(string name) => new(_entities, Feed, _type.Name, Names.Require(name, "consumer's name"));
+    internal NamedConsumer ConsumerOf(string name) => new(_entities, _type, Names.Require(name, "consumer's name"));
+
+    /// <summary>Lists a consumer or a projection for the operator, until it is cancelled.</summary>
+    internal EventAttempts AttemptsOf(ConsumerId id, CancellationToken run) => new(_entities, id, _entities.Caller.Consumers.Add(id, run));
 
     /// <summary>Runs a consumer's function under the event's values, in a span that links to its trace.</summary>
     internal async Task HandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)

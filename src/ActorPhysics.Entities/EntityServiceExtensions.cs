@@ -40,7 +40,7 @@ public static class EntityServiceExtensions
     {
         ArgumentNullException.ThrowIfNull(handle);
         Names.Require(name, "consumer's name");
-        return services.AddWorker($"The consumer '{name}' of '{type}'", (provider, subject) => new EventWorker(
+        return services.AddWorker(new ConsumerId(type, name, IsProjection: false), (provider, subject) => new EventWorker(
             provider,
             subject,
             cancellation =>
@@ -65,7 +65,7 @@ public static class EntityServiceExtensions
     {
         ArgumentNullException.ThrowIfNull(projection);
         Names.Require(name, "projection's name");
-        return services.AddWorker($"The projection '{name}' of '{type}'", (provider, subject) => new EventWorker(
+        return services.AddWorker(new ConsumerId(type, name, IsProjection: true), (provider, subject) => new EventWorker(
             provider,
             subject,
             cancellation => EventsOf<TEvent>(provider, type).ProjectAsync(name, projection, cancellation),
@@ -77,11 +77,12 @@ public static class EntityServiceExtensions
     private static EntityEvents<TEvent> EventsOf<TEvent>(IServiceProvider provider, string type)
         where TEvent : class => provider.GetRequiredService<EntityClient>().Events<TEvent>(type);
 
-    private static IServiceCollection AddWorker(this IServiceCollection services, string subject, Func<IServiceProvider, string, EventWorker> create)
+    private static IServiceCollection AddWorker(
+        this IServiceCollection services, ConsumerId subject, Func<IServiceProvider, ConsumerId, EventWorker> create)
     {
         if (services.Any(each => each.ServiceType == typeof(EventWorker) && subject.Equals(each.ServiceKey)))
         {
-            throw new ArgumentException($"{subject} is registered already. Two of one name would share a position, so each would miss events.");
+            throw new ArgumentException($"The {subject} is registered already. Two of one name would share a position, so each would miss events.");
         }
 
         return services

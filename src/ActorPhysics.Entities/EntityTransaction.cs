@@ -19,6 +19,7 @@ public sealed class EntityTransaction
     private readonly TimeLimit _deadline;
     private readonly CancellationToken _cancellation;
     private readonly TransactionHandlers _handlers;
+    private readonly RecordedEvents _events = new();
     private bool _hasEnded;
 
     internal EntityTransaction(EntityClient entities, Hold hold, TimeLimit deadline, CancellationToken cancellation)
@@ -94,6 +95,7 @@ public sealed class EntityTransaction
                 }
 
                 copy.State = after;
+                _events.Add(copy, outcome);
             }
 
             CallReply reply = outcome.Reply;
@@ -128,6 +130,11 @@ public sealed class EntityTransaction
             }
 
             IEnumerable<EntityCopy> seen = _copies.Values.Where(copy => copy.Commit is not null);
+            if (keepsChanges)
+            {
+                _events.WritePlaces(seen, _entities.Caller.Runtime);
+            }
+
             return [.. keepsChanges ? seen : seen.Select(copy => copy.WithoutChanges())];
         }
     }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using ActorPhysics.Entities.Events;
 
 namespace ActorPhysics.Entities;
@@ -8,13 +9,13 @@ namespace ActorPhysics.Entities;
 public sealed class SqlProjection<TEvent>
     where TEvent : class
 {
-    /// <summary>Also gets the table <c>actorphysics_projections</c>, which holds the position.</summary>
+    /// <summary>Also gets the tables <c>actorphysics_projections</c> and <c>actorphysics_projection_histories</c> for the position.</summary>
     public required DbDataSource Database { get; init; }
 
     /// <summary>SQL that leaves the tables empty, whether or not they exist. It runs at the first start, and before each rebuild.</summary>
     public required string Reset { get; init; }
 
-    /// <summary>Changes the tables for one event, in the transaction that also moves the position.</summary>
+    /// <summary>Changes the tables for one event, in the transaction that also moves the position. It may run again after a rollback.</summary>
     public required Func<EntityEvent<TEvent>, ProjectionTransaction, Task> Apply { get; init; }
 
     /// <summary>Raise it to rebuild the tables from the first event. Builds with a lower one then leave them alone.</summary>
@@ -33,24 +34,60 @@ public sealed class ProjectionTransaction
     }
 
     /// <summary>For Dapper or Entity Framework. Do not commit it.</summary>
-    public DbTransaction Transaction { get; }
+    /// <exception cref="OperationCanceledException">The event was skipped or the projection stopped, so another may have the connection.</exception>
+    public DbTransaction Transaction
+    {
+        get
+        {
+            _cancellation.ThrowIfCancellationRequested();
+            return field;
+        }
+    }
+
+    /// <summary>Whether each statement has a savepoint, so that <c>Apply</c> can catch its error in PostgreSQL as in SQLite.</summary>
+    internal bool IsolatesStatements { get; init; }
 
     /// <summary>Runs a statement, and returns how many rows it has changed. Each inserted value becomes a parameter.</summary>
     /// <exception cref="ArgumentException">A value stands in quotes.</exception>
     public async Task<int> ExecuteAsync(FormattableString sql)
     {
         ArgumentNullException.ThrowIfNull(sql);
-        DbCommand command = CommandOf(sql);
-        await using (command.ConfigureAwait(false))
+        if (!IsolatesStatements)
         {
-            return await command.ExecuteNonQueryAsync(_cancellation).ConfigureAwait(false);
+            return await RunAsync(sql).ConfigureAwait(false);
+        }
+
+        await SaveAsync().ConfigureAwait(false);
+        try
+        {
+            return await RunAsync(sql).ConfigureAwait(false);
+        }
+        catch (DbException)
+        {
+            await UndoAsync().ConfigureAwait(false);
+            throw;
+        }
+        finally
+        {
+            await ReleaseAsync().ConfigureAwait(false);
         }
     }
+
+    internal Task ExecuteTextAsync(string sql) => RunAsync(
+        FormattableStringFactory.Create(sql.Replace("{", "{{", StringComparison.Ordinal).Replace("}", "}}", StringComparison.Ordinal)));
+
+    /// <summary>Sets a savepoint, which hides the earlier ones until it is released.</summary>
+    internal Task SaveAsync() => ExecuteTextAsync("savepoint actorphysics");
+
+    /// <summary>Goes back to the newest savepoint, and keeps it.</summary>
+    internal Task UndoAsync() => ExecuteTextAsync("rollback to savepoint actorphysics");
+
+    internal Task ReleaseAsync() => ExecuteTextAsync("release savepoint actorphysics");
 
     internal DbCommand CommandOf(FormattableString sql)
     {
         RequireNoQuotedValue(sql);
-        DbCommand command = Transaction.Connection!.CreateCommand();
+        DbCommand command = Transaction.Connection?.CreateCommand() ?? throw new InvalidOperationException("The transaction has ended.");
         command.Transaction = Transaction;
         foreach (object? value in sql.GetArguments())
         {
@@ -65,6 +102,15 @@ public sealed class ProjectionTransaction
         command.CommandText = string.Format(CultureInfo.InvariantCulture, sql.Format, names);
 #pragma warning restore CA2100
         return command;
+    }
+
+    private async Task<int> RunAsync(FormattableString sql)
+    {
+        DbCommand command = CommandOf(sql);
+        await using (command.ConfigureAwait(false))
+        {
+            return await command.ExecuteNonQueryAsync(_cancellation).ConfigureAwait(false);
+        }
     }
 
     /// <summary>The database would store the name of the parameter.</summary>

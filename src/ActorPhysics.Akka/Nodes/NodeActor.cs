@@ -317,6 +317,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             HostProblem = _findings.Problem,
             OnFailure = _setup.OnFailure,
             Entities = _entities.Attach,
+            UsesEntities = _entities.HasClient,
         };
         _core = new NodeCore(_entities.Prepare(options, ports.StoreFolder), NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
         _entities.AnnounceStorage(_core);

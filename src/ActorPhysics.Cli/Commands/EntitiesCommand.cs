@@ -27,6 +27,8 @@ internal static class EntitiesCommand
             new EntityRepairCommands(access).Put(),
             new EntityRepairCommands(access).Delete(),
             new EntityRepairCommands(access).Import(),
+            ConsumerCommands.List(access),
+            ConsumerCommands.Skip(access),
         };
         access.AddTo(command, withGroup: false);
         return command;

@@ -49,7 +49,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Null unless this is the client of a node that has metrics.</summary>
     public CallMeter? Meter { get; set; }
 
-    public RunningConsumers Consumers { get; } = new(client.Options.Clock);
+    public RunningConsumers Consumers => LazyInitializer.EnsureInitialized(ref field, () => new RunningConsumers(this));
 
     public TimeProvider Clock => client.Options.Clock;
 
@@ -147,6 +147,13 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         ByteString anyKey = ByteString.CopyFromUtf8(EntityRequests.Name);
         Reply<ReadOnlyMemory<byte>> own = await Submit(RequestKind.EntitySchemas, anyKey, new Schemas(), timeout, cancellation).ConfigureAwait(false);
         return Schemas.Parser.ParseFrom(own.Result.Span);
+    }
+
+    /// <summary>Tells one of the shards' nodes how this client's consumers get on.</summary>
+    public async Task ReportAsync(ReadActivity report)
+    {
+        ByteString anyKey = ByteString.CopyFromUtf8(EntityRequests.Name);
+        await Submit(RequestKind.EntityActivity, anyKey, report, client.Options.RequestTimeout, CancellationToken.None).ConfigureAwait(false);
     }
 
     /// <param name="key">An entity's key, or "type/".</param>

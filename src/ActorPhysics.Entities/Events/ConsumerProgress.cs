@@ -3,32 +3,133 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Events;
 
-/// <summary>The event that a named consumer has yet to finish, as far as this process knows. It outlasts failures. Thread-safe.</summary>
-internal sealed class ConsumerProgress(string type, string name)
+/// <summary>How a consumer or a projection gets on, as far as this process knows. It outlasts failures. Thread-safe.</summary>
+internal sealed class ConsumerProgress(ConsumerId id, TimeProvider clock)
 {
-    private volatile OpenEvent? _open;
+    private const int FailuresOfStall = 3;
+    private const int LongestError = 500;
+    private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(30);
 
-    /// <param name="position">The consumer's position before the event.</param>
-    public void Begin(FeedOffset position, StoredEvent stored) =>
-        _open = new OpenEvent(position, (long)stored.Row.Time, HasFailed: _open is { HasFailed: true } open && open.Position == position);
+    private readonly Lock _gate = new();
+    private FeedOffset? _position;
+    private long? _oldestRecordedAtMs;
+    private Step? _step;
+    private Failure? _failure;
 
-    public void Fail() => _open = _open is { } open ? open with { HasFailed = true } : null;
-
-    /// <summary>Ends the lag if the consumer has moved on, in this process or in another.</summary>
-    public void NotePosition(FeedOffset position)
+    /// <param name="oldest">The first event after the position.</param>
+    public void Begin(FeedOffset position, StoredEvent oldest)
     {
-        if (_open is { } open && open.Position < position)
+        lock (_gate)
         {
-            _open = null;
+            NotePosition(position);
+            _oldestRecordedAtMs = (long)oldest.Row.Time;
+            BeginStep();
         }
     }
 
-    public ConsumerActivity Read(DateTimeOffset now)
+    /// <summary>From now on it waits for its function, or without an event for the database or the cluster.</summary>
+    public void BeginStep(StoredEvent? handled = null)
     {
-        OpenEvent? open = _open;
-        long lagMs = open is null ? 0 : Math.Max(0, now.ToUnixTimeMilliseconds() - open.RecordedAtMs);
-        return new ConsumerActivity { Type = type, Name = name, LagMs = lagMs, HasFailed = open is { HasFailed: true } };
+        lock (_gate)
+        {
+            _step = new Step(clock.GetTimestamp(), handled);
+        }
     }
 
-    private sealed record OpenEvent(FeedOffset Position, long RecordedAtMs, bool HasFailed);
+    /// <summary>It leaves the work to another process.</summary>
+    public void EndStep()
+    {
+        lock (_gate)
+        {
+            _step = null;
+        }
+    }
+
+    /// <summary>An exception counts once, as it is first told.</summary>
+    /// <param name="stuckAt">Null if no event is to blame.</param>
+    public void Fail(Exception fault, StoredEvent? stuckAt = null)
+    {
+        lock (_gate)
+        {
+            _step = null;
+            if (_failure?.Fault != fault)
+            {
+                _failure = new Failure(_failure?.Since ?? clock.GetTimestamp(), (_failure?.Count ?? 0) + 1, fault, stuckAt);
+            }
+        }
+    }
+
+    /// <summary>Ends a failure if the position has moved, in this process or in another.</summary>
+    public void NotePosition(FeedOffset position)
+    {
+        lock (_gate)
+        {
+            if (_position != position)
+            {
+                _position = position;
+                _oldestRecordedAtMs = null;
+                _failure = null;
+            }
+        }
+    }
+
+    /// <summary>No event waits.</summary>
+    public void CatchUp()
+    {
+        lock (_gate)
+        {
+            _oldestRecordedAtMs = null;
+            _step = null;
+            _failure = null;
+        }
+    }
+
+    public ConsumerActivity Read()
+    {
+        lock (_gate)
+        {
+            TimeSpan running = _step is null ? TimeSpan.Zero : clock.GetElapsedTime(_step.Since);
+            TimeSpan failing = _failure is null ? TimeSpan.Zero : clock.GetElapsedTime(_failure.Since);
+            var report = new ConsumerActivity { Type = id.Type, Name = id.Name, IsProjection = id.IsProjection, HasFailed = _failure is not null };
+            StoredEvent? open = _step?.Handled;
+            if (running >= StallTime)
+            {
+                string awaited = open is not null ? "Its function" : id.IsProjection ? "The database or the cluster" : "The cluster";
+                report.ErrorType = "Hang";
+                report.Error = $"{awaited} has not answered for more than {StallTime.TotalSeconds:0} s.";
+            }
+            else if (_failure is { Fault: var fault })
+            {
+                open = _failure.StuckAt;
+                report.ErrorType = fault.GetType().Name;
+                report.Error = TextOf(fault);
+            }
+
+            report.IsStalled = running >= StallTime || failing >= StallTime || _failure?.Count >= FailuresOfStall;
+            report.Event = open is null ? null : Describe(open);
+
+            // Without its database, a projection does not know which events wait. And a wrong clock must not hide a stall.
+            long troubleMs = report.ErrorType.Length > 0 ? (long)Math.Max(running.TotalMilliseconds, failing.TotalMilliseconds) : 0;
+            report.LagMs = Math.Max(troubleMs, (clock.GetUtcNow().ToUnixTimeMilliseconds() - _oldestRecordedAtMs) ?? 0);
+            return report;
+        }
+    }
+
+    private static OpenEvent Describe(StoredEvent stored) => new()
+    {
+        Id = stored.Key.ToStringUtf8().Split('/', 2)[1],
+        Number = stored.Row.Number,
+        Name = stored.Row.Event.Name,
+    };
+
+    private static string TextOf(Exception fault)
+    {
+        string cause = fault is EntityException ? "" : fault.GetBaseException().Message;
+        string text = fault.Message.Contains(cause, StringComparison.Ordinal) ? fault.Message : $"{fault.Message} {cause}";
+        return text[..Math.Min(text.Length, LongestError)];
+    }
+
+    private sealed record Step(long Since, StoredEvent? Handled);
+
+    private sealed record Failure(long Since, int Count, Exception Fault, StoredEvent? StuckAt);
 }

@@ -6,10 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Entities.Events;
 
 /// <summary>Runs a consumer or a projection as long as the application does, and starts it again after each failure.</summary>
-/// <param name="subject">For the log.</param>
 /// <param name="run">Ends only by an exception.</param>
 internal sealed partial class EventWorker(
-    IServiceProvider services, string subject, Func<CancellationToken, Task> run, Func<CancellationToken, Task<bool>> isBehind)
+    IServiceProvider services, ConsumerId id, Func<CancellationToken, Task> run, Func<CancellationToken, Task<bool>> isBehind)
     : BackgroundService, IOwesWork
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(250);
@@ -27,7 +26,7 @@ internal sealed partial class EventWorker(
         {
             if (_lastFault is { } fault && fault != earlier)
             {
-                throw new InvalidOperationException($"{subject} has failed: {fault.Message}", fault);
+                throw new InvalidOperationException($"The {id} has failed: {fault.Message}", fault);
             }
 
             wasBehind = true;
@@ -51,8 +50,12 @@ internal sealed partial class EventWorker(
         for (TimeSpan pause = ShortestPause; !ending.IsCancellationRequested; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
             long began = TimeProvider.System.GetTimestamp();
+            ConsumerProgress? progress = null;
             try
             {
+                RunningConsumers consumers = services.GetRequiredService<EntityClient>().Caller.Consumers;
+                consumers.Logger = _logger;
+                progress = consumers.Add(id, ending.Token);
                 await run(ending.Token).ConfigureAwait(false);
             }
             catch (Exception fault)
@@ -60,8 +63,10 @@ internal sealed partial class EventWorker(
                 pause = TimeProvider.System.GetElapsedTime(began) > LongestPause ? ShortestPause : pause;
                 if (!ending.IsCancellationRequested)
                 {
+                    // It may have failed before it began, as for an unknown type.
+                    progress?.Fail(fault);
                     _lastFault = fault;
-                    Failed(_logger, fault, subject, pause);
+                    Failed(_logger, fault, id, pause);
                 }
             }
 
@@ -69,6 +74,6 @@ internal sealed partial class EventWorker(
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Subject} has failed, and goes on from the same event in {Pause}")]
-    private static partial void Failed(ILogger logger, Exception fault, string subject, TimeSpan pause);
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The {Subject} has failed, and goes on from the same event in {Pause}")]
+    private static partial void Failed(ILogger logger, Exception fault, ConsumerId subject, TimeSpan pause);
 }

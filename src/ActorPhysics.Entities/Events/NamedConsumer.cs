@@ -2,6 +2,8 @@ using System.Text.Json;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -11,46 +13,60 @@ namespace ActorPhysics.Entities.Events;
 /// Hands events to a function, and keeps its position in the cluster. Of all processes that run it, one holds it for a batch. Another takes over
 /// once the row has stood still for a while by its own clock. An idle consumer holds and writes nothing. See docs/design/events.md.
 /// </summary>
-internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, string type, string name)
+internal sealed class NamedConsumer(EntityClient entities, EntityType type, string name)
 {
+    private const string KeyPrefix = "$consumer/";
+
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Takeover = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StandbyPause = TimeSpan.FromMilliseconds(250);
 
-    private readonly ByteString _key = ByteString.CopyFromUtf8($"$consumer/{type}/{name}");
+    private readonly ByteString _key = ByteString.CopyFromUtf8($"{KeyPrefix}{type.Name}/{name}");
+    private readonly EventFeed _feed = new(entities, type) { ChecksHistory = false };
     private readonly ulong _id = entities.Caller.Runtime.NextId() | 1;
 
     private EntityCaller Caller => entities.Caller;
 
-    public async Task<bool> IsBehindAsync(CancellationToken cancellation)
+    /// <summary>The consumers that have stored a position, whether or not a process runs them.</summary>
+    public static async Task<ConsumerId[]> ListAsync(EntityClient entities, CancellationToken cancellation)
+    {
+        var scan = new Scan { Prefix = ByteString.CopyFromUtf8(KeyPrefix), Limit = EntityRequests.MaxPageRows, PassesLocks = true };
+        var shards = new EntityScan(entities.Caller, entities.Timeout);
+        (List<EntityRow> rows, _) = await shards.ReadAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+        return [.. rows.Select(row => row.Key.ToStringUtf8().Split('/', 3)).Select(parts => new ConsumerId(parts[1], parts[2], IsProjection: false))];
+    }
+
+    public async Task<bool> IsBehindAsync(CancellationToken cancellation) => await FindNextAsync(cancellation).ConfigureAwait(false) is not null;
+
+    /// <summary>The first event after the stored position.</summary>
+    public async Task<StoredEvent?> FindNextAsync(CancellationToken cancellation)
     {
         Row row = await LoadAsync(cancellation).ConfigureAwait(false);
-        return await feed.ReadAsync(row.Position, waits: false, cancellation).ConfigureAwait(false) is not [];
+        return (await _feed.ReadAsync(row.Position, waits: false, cancellation).ConfigureAwait(false)).FirstOrDefault();
     }
 
     /// <summary>Ends only by an exception: of the function, of the token, or of a cluster that does not answer.</summary>
-    public async Task RunAsync(Func<StoredEvent, CancellationToken, Task> handle, CancellationToken cancellation)
+    public async Task RunAsync(EventAttempts attempts, Func<StoredEvent, CancellationToken, Task> handle, CancellationToken cancellation)
     {
-        ConsumerProgress progress = Caller.Consumers.Add(type, name);
+        ConsumerProgress progress = attempts.Progress;
         try
         {
             while (true)
             {
+                progress.EndStep();
                 Row row = await WaitForTurnAsync(progress, cancellation).ConfigureAwait(false);
-                List<StoredEvent> events = await feed.ReadAsync(row.Position, waits: true, cancellation).ConfigureAwait(false);
+                List<StoredEvent> events = await _feed.ReadAsync(row.Position, waits: true, progress.CatchUp, cancellation).ConfigureAwait(false);
+                progress.Begin(row.Position, events[0]);
                 if (await TrySaveAsync(row with { Holder = _id }).ConfigureAwait(false) is { } held)
                 {
-                    await HoldAsync(held, events, handle, progress, cancellation).ConfigureAwait(false);
+                    await HoldAsync(held, events, handle, attempts, cancellation).ConfigureAwait(false);
                 }
             }
         }
-        finally
+        catch (Exception fault) when (!cancellation.IsCancellationRequested)
         {
-            // After a failure the lag goes on growing, until the consumer is started again and gets past the event.
-            if (cancellation.IsCancellationRequested)
-            {
-                Caller.Consumers.Remove(type, name);
-            }
+            progress.Fail(fault);
+            throw;
         }
     }
 
@@ -71,14 +87,14 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, strin
     }
 
     private async Task HoldAsync(
-        Row row, List<StoredEvent> events, Func<StoredEvent, CancellationToken, Task> handle, ConsumerProgress progress,
+        Row row, List<StoredEvent> events, Func<StoredEvent, CancellationToken, Task> handle, EventAttempts attempts,
         CancellationToken cancellation)
     {
         using var lost = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         FeedOffset done = row.Position;
         Task work = HandleAllAsync();
         Row? held = row;
-        while (held is not null && !await HasEndedWithinAsync(work, Heartbeat).ConfigureAwait(false))
+        while (held is not null && !await attempts.HasEndedWithinAsync(work, Heartbeat).ConfigureAwait(false))
         {
             held = await TrySaveAsync(held with { Position = done }, isHeartbeat: true).ConfigureAwait(false);
         }
@@ -93,32 +109,36 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, strin
             return;
         }
 
-        if (!work.IsCompletedSuccessfully)
-        {
-            progress.Fail();
-        }
-
         await TrySaveAsync(held with { Position = done, Holder = 0 }).ConfigureAwait(false);
         await work.ConfigureAwait(false);
 
         async Task HandleAllAsync()
         {
-            // The function may block, and the heartbeat must go on.
-            await entities.Services.Flows.SwitchThread();
             foreach (StoredEvent each in events)
             {
                 lost.Token.ThrowIfCancellationRequested();
-                progress.Begin(done, each);
-                await handle(each, lost.Token).ConfigureAwait(false);
+                attempts.Progress.Begin(done, each);
+                await HandleOrSkipAsync(each, handle, attempts, lost.Token).ConfigureAwait(false);
                 done = each.After;
             }
         }
     }
 
-    private async Task<bool> HasEndedWithinAsync(Task work, TimeSpan time)
+    private static async Task HandleOrSkipAsync(
+        StoredEvent stored, Func<StoredEvent, CancellationToken, Task> handle, EventAttempts attempts, CancellationToken cancellation)
     {
-        await work.WaitAsync(time, Caller.Clock, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return work.IsCompleted;
+        try
+        {
+            await attempts.RunAsync(stored, token => handle(stored, token), cancellation).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (!cancellation.IsCancellationRequested)
+        {
+            if (!await attempts.IsSkippedAsync(stored).ConfigureAwait(false))
+            {
+                attempts.Progress.Fail(fault, stored);
+                throw;
+            }
+        }
     }
 
     private async Task<Row> LoadAsync(CancellationToken cancellation)

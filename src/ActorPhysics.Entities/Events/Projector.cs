@@ -1,134 +1,159 @@
-using System.Data.Common;
-using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities.Events;
 
-/// <summary>
-/// Applies batches of events to SQL tables. Invariant: a batch commits only together with a move of the position from where the batch was read. The
-/// database's lock on that row is all that several processes need.
-/// </summary>
+/// <summary>Reads the events after a projection's position, and hands them to one <see cref="ProjectionBatch"/> after another.</summary>
 internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name, SqlProjection<TEvent> projection)
     where TEvent : class
 {
-    private const string CreateTable =
-        "create table if not exists actorphysics_projections (name text primary key, version integer not null, resume_after text not null)";
-
     // The row may change meanwhile: an operator deletes it to rebuild the tables.
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
-    private readonly string _name = $"{events.TypeName}/{Names.Require(name, "projection's name")}";
+    private readonly ConsumerId _id = new(events.TypeName, Names.Require(name, "projection's name"), IsProjection: true);
+    private readonly ProjectionStore _store = new(projection.Database, $"{events.TypeName}/{name}", projection.Version, projection.Reset);
 
-    private int Version => projection.Version;
+    private EventFeed Feed => events.Feed;
 
-    public async Task<bool> IsBehindAsync(CancellationToken cancellation) =>
-        await PrepareAsync(cancellation).ConfigureAwait(false) is { } token
-            && await ReadAsync(token, waits: false, cancellation).ConfigureAwait(false) is not [];
+    public async Task<bool> IsBehindAsync(CancellationToken cancellation)
+    {
+        Position position = await LoadAsync(cancellation).ConfigureAwait(false);
+        return position.Row.Version == projection.Version
+            && await ExplainLossAsync(Feed.ReadAsync(position.Offset, waits: false, cancellation)).ConfigureAwait(false) is not [];
+    }
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        for (string? token = null; ;)
+        EventAttempts attempts = events.AttemptsOf(_id, cancellation);
+        ConsumerProgress progress = attempts.Progress;
+        try
         {
-            token ??= await PrepareAsync(cancellation).ConfigureAwait(false);
-            if (token is null)
+            for (Position? position = null; ;)
             {
-                // A later build has the tables.
-                await Task.Delay(LongestWait, cancellation).ConfigureAwait(false);
-                continue;
-            }
+                progress.BeginStep();
+                position ??= await LoadAsync(cancellation).ConfigureAwait(false);
+                progress.NotePosition(position.Offset);
+                if (position.Row.Version > projection.Version)
+                {
+                    position = await WatchLaterBuildAsync(position, progress, cancellation).ConfigureAwait(false);
+                    continue;
+                }
 
-            List<StoredEvent> batch = await WaitForEventsAsync(token, cancellation).ConfigureAwait(false);
-            token = batch is [] ? null : await TryApplyAsync(token, batch, cancellation).ConfigureAwait(false);
+                List<StoredEvent> page = await WaitForEventsAsync(position.Offset, progress, cancellation).ConfigureAwait(false);
+                position = page is [] ? null : await ApplyAsync(position, page, attempts, cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (Exception fault) when (!cancellation.IsCancellationRequested)
+        {
+            progress.Fail(fault);
+            throw;
         }
     }
 
-    private static FormattableString Plain(string sql) =>
-        FormattableStringFactory.Create(sql.Replace("{", "{{", StringComparison.Ordinal).Replace("}", "}}", StringComparison.Ordinal));
-
-    private async Task<List<StoredEvent>> WaitForEventsAsync(string token, CancellationToken cancellation)
+    private async Task<Position> LoadAsync(CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(LongestWait);
+        ProjectionRow row = await _store.PrepareAsync(cancellation).ConfigureAwait(false);
+        return new Position(row, await ExplainLossAsync(ProjectionPosition.ParseAsync(Feed, row, cancellation)).ConfigureAwait(false));
+    }
+
+    /// <summary>After a deployment was rolled back, no process may run the version that the tables have.</summary>
+    private async Task<Position> WatchLaterBuildAsync(Position position, ConsumerProgress progress, CancellationToken cancellation)
+    {
+        List<StoredEvent> page = await ExplainLossAsync(Feed.ReadAsync(position.Offset, waits: false, cancellation)).ConfigureAwait(false);
+        progress.EndStep();
+        await Task.Delay(LongestWait, cancellation).ConfigureAwait(false);
+        Position later = await LoadAsync(cancellation).ConfigureAwait(false);
+        if (page is [var oldest, ..] && later.Row == position.Row)
+        {
+            progress.Begin(position.Offset, oldest);
+            progress.Fail(new InvalidOperationException(
+                $"The tables have version {later.Row.Version}, and no build moves them. This one has {projection.Version}; give it a higher one."));
+        }
+        else
+        {
+            progress.CatchUp();
+        }
+
+        return later;
+    }
+
+    private async Task<List<StoredEvent>> WaitForEventsAsync(FeedOffset after, ConsumerProgress progress, CancellationToken cancellation)
+    {
+        using var patience = new CancellationTokenSource();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, patience.Token);
+        bool isWaiting = false;
         try
         {
-            return await ReadAsync(token, waits: true, patience.Token).ConfigureAwait(false);
+            return await ExplainLossAsync(Feed.ReadAsync(after, waits: true, OnEnd, ending.Token)).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return [];
         }
+
+        // The check of the history comes before the wait, and takes as long as it needs.
+        void OnEnd()
+        {
+            progress.CatchUp();
+            if (!isWaiting)
+            {
+                isWaiting = true;
+                patience.CancelAfter(LongestWait);
+            }
+        }
     }
 
-    private async Task<List<StoredEvent>> ReadAsync(string token, bool waits, CancellationToken cancellation)
+    /// <summary>Returns the new position; null if another process has moved it.</summary>
+    private async Task<Position?> ApplyAsync(Position from, List<StoredEvent> page, EventAttempts attempts, CancellationToken cancellation)
+    {
+        attempts.Progress.Begin(from.Offset, page[0]);
+        var window = new EventWindow(from.Applied, page, after => ExplainLossAsync(Feed.ReadCommittedAsync(after, cancellation)));
+        await window.TryExtendAsync().ConfigureAwait(false);
+        Position? reached = null;
+        if (await new ProjectionBatch(window, attempts, HandleAsync, TransactAsync, cancellation).RunAsync().ConfigureAwait(false) is { } stuck)
+        {
+            attempts.Progress.Begin((reached ?? from).Offset, window.Events[stuck.Index]);
+            attempts.Progress.Fail(stuck.Fault, window.Events[stuck.Index]);
+            ExceptionDispatchInfo.Throw(stuck.Fault);
+        }
+
+        return reached;
+
+        async Task<bool> TransactAsync(Func<ProjectionTransaction, Task<int>> work)
+        {
+            ProjectionPosition? to = null;
+            ProjectionRow? row = await _store.TryMoveAsync(
+                from.Row,
+                async sql =>
+                {
+                    int cut = await work(sql).ConfigureAwait(false);
+                    to = cut == 0 ? null : window.PositionAt(cut);
+                    return to?.ToRow(Feed, projection.Version);
+                },
+                cancellation).ConfigureAwait(false);
+            reached = row is null ? null : new Position(row, to!);
+            return reached is not null;
+        }
+    }
+
+    private Task HandleAsync(StoredEvent stored, ProjectionTransaction sql) =>
+        events.HandleAsync(_id.Name, stored, happened => projection.Apply(happened, sql));
+
+    private async Task<T> ExplainLossAsync<T>(Task<T> read)
     {
         try
         {
-            FeedOffset after = await events.Feed.ParseAsync(token, cancellation).ConfigureAwait(false);
-            return await events.Feed.ReadAsync(after, waits, cancellation).ConfigureAwait(false);
+            return await read.ConfigureAwait(false);
         }
         catch (EntityException fault) when (fault.Failure == EntityFailure.Cliff)
         {
-            throw new EntityException(
-                EntityFailure.Cliff,
-                $"The tables of '{_name}' are of another cluster or from before a restore, and may show events that are lost. "
-                + "Save what you need of them, and raise the projection's Version to rebuild them.",
-                fault);
+            throw EventFeedCheck.LostTables($"{_id.Type}/{_id.Name}", fault);
         }
     }
 
-    /// <summary>Resets the tables if they are of an earlier version. Returns the position; null if they are of a later one.</summary>
-    private Task<string?> PrepareAsync(CancellationToken cancellation) => InTransactionAsync(
-        async sql =>
-        {
-            await sql.ExecuteAsync(Plain(CreateTable)).ConfigureAwait(false);
-            await sql.ExecuteAsync($"insert into actorphysics_projections values ({_name}, {int.MinValue}, '') on conflict do nothing")
-                .ConfigureAwait(false);
-            FormattableString raise =
-                $"update actorphysics_projections set version = {Version}, resume_after = '' where name = {_name} and version < {Version}";
-            int raised = await sql.ExecuteAsync(raise).ConfigureAwait(false);
-            if (raised > 0)
-            {
-                await sql.ExecuteAsync(Plain(projection.Reset)).ConfigureAwait(false);
-            }
-
-            DbCommand read = sql.CommandOf($"select resume_after from actorphysics_projections where name = {_name} and version = {Version}");
-            await using (read.ConfigureAwait(false))
-            {
-                return await read.ExecuteScalarAsync(cancellation).ConfigureAwait(false) as string;
-            }
-        },
-        cancellation);
-
-    /// <summary>Returns the new position; null if another process has moved it.</summary>
-    private Task<string?> TryApplyAsync(string from, List<StoredEvent> batch, CancellationToken cancellation) => InTransactionAsync(
-        async sql =>
-        {
-            string to = events.Feed.TokenOf(batch[^1].After);
-            FormattableString move =
-                $"update actorphysics_projections set resume_after = {to} where name = {_name} and version = {Version} and resume_after = {from}";
-            int moved = await sql.ExecuteAsync(move).ConfigureAwait(false);
-            foreach (StoredEvent stored in moved > 0 ? batch : [])
-            {
-                await events.HandleAsync(name, stored, happened => projection.Apply(happened, sql)).ConfigureAwait(false);
-            }
-
-            return moved > 0 ? to : null;
-        },
-        cancellation);
-
-    private async Task<string?> InTransactionAsync(Func<ProjectionTransaction, Task<string?>> work, CancellationToken cancellation)
+    private sealed record Position(ProjectionRow Row, ProjectionPosition Applied)
     {
-        DbConnection connection = await projection.Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
-        await using (connection.ConfigureAwait(false))
-        {
-            DbTransaction transaction = await connection.BeginTransactionAsync(cancellation).ConfigureAwait(false);
-            await using (transaction.ConfigureAwait(false))
-            {
-                string? result = await work(new ProjectionTransaction(transaction, cancellation)).ConfigureAwait(false);
-                await transaction.CommitAsync(cancellation).ConfigureAwait(false);
-                return result;
-            }
-        }
+        public FeedOffset Offset => Applied.Offset;
     }
 }

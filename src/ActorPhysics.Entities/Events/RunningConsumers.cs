@@ -1,44 +1,82 @@
-using System.Collections.Concurrent;
-using System.Diagnostics.Metrics;
-using System.Runtime.CompilerServices;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Events;
 
-/// <summary>The named consumers of one client, for the metrics and the dashboard. Thread-safe.</summary>
-internal sealed class RunningConsumers
+/// <summary>The named consumers and projections of one client. Unless that is a node's own, it reports them to a node. Thread-safe.</summary>
+internal sealed class RunningConsumers(EntityCaller caller)
 {
-    private readonly ConcurrentDictionary<(string Type, string Name), ConsumerProgress> _consumers = [];
-    private readonly TimeProvider _clock;
+    private static readonly TimeSpan ReportPeriod = TimeSpan.FromSeconds(2);
 
-    public RunningConsumers(TimeProvider clock)
+    private readonly Dictionary<ConsumerId, (ConsumerProgress Progress, HashSet<CancellationToken> Runs)> _consumers = [];
+    private bool _isReporting;
+
+    /// <summary>Null in a program without a host.</summary>
+    public ILogger? Logger { get; set; }
+
+    private CancellationToken Closing => caller.Client.GetCore().Closing;
+
+    /// <summary>A consumer stays listed until it is cancelled, so its lag goes on growing after a failure.</summary>
+    public ConsumerProgress Add(ConsumerId id, CancellationToken run)
     {
-        _clock = clock;
-        LagGauge.Clients.Add(this, value: null);
+        ConsumerGauges.Watch(this, Read);
+        lock (_consumers)
+        {
+            _consumers.TryAdd(id, (new ConsumerProgress(id, caller.Clock), []));
+            (ConsumerProgress progress, HashSet<CancellationToken> runs) = _consumers[id];
+            if (runs.Add(run))
+            {
+                run.Register(() => Remove(id, run));
+            }
+
+            if (!_isReporting && !caller.IsOfNode && !caller.Runtime.IsSimulated)
+            {
+                _isReporting = true;
+                _ = ReportAsync();
+            }
+
+            return progress;
+        }
     }
 
-    public ConsumerProgress Add(string type, string name) => _consumers.GetOrAdd((type, name), static key => new(key.Type, key.Name));
-
-    public void Remove(string type, string name) => _consumers.TryRemove((type, name), out _);
-
-    public IEnumerable<ConsumerActivity> Read() => _consumers.Values.Select(consumer => consumer.Read(_clock.GetUtcNow()));
-
-    /// <summary>Of each consumer that several report, the report with the greatest lag.</summary>
-    public static IEnumerable<ConsumerActivity> Worst(IEnumerable<ConsumerActivity> reports) =>
-        reports.OrderByDescending(report => report.LagMs).DistinctBy(report => (report.Type, report.Name));
-
-    /// <summary>It belongs to the process, because a consumer can run in a front end, which has no node's meter.</summary>
-    private static class LagGauge
+    public ConsumerActivity[] Read()
     {
-        private static readonly Meter Meter = new(Telemetry.Name);
+        lock (_consumers)
+        {
+            return Closing.IsCancellationRequested ? [] : [.. _consumers.Values.Select(consumer => consumer.Progress.Read())];
+        }
+    }
 
-        static LagGauge() => Meter.CreateObservableGauge(
-            "actorphysics.entity.consumer.lag", Measure, "s", "The age of the event that a named consumer of entities' events has yet to finish.");
+    private void Remove(ConsumerId id, CancellationToken run)
+    {
+        lock (_consumers)
+        {
+            HashSet<CancellationToken> runs = _consumers[id].Runs;
+            if (runs.Remove(run) && runs.Count == 0)
+            {
+                _consumers.Remove(id);
+            }
+        }
+    }
 
-        public static ConditionalWeakTable<RunningConsumers, object?> Clients { get; } = [];
+    /// <summary>Its last report is empty, which takes the earlier ones back.</summary>
+    private async Task ReportAsync()
+    {
+        ulong sender = caller.Runtime.NextId() | 1;
+        for (bool hasConsumers = true; hasConsumers;)
+        {
+            await Task.Delay(ReportPeriod, Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var report = new ReadActivity { Sender = sender };
+            lock (_consumers)
+            {
+                report.Consumers.Add(Read());
+                hasConsumers = report.Consumers.Count > 0;
+                _isReporting = hasConsumers;
+            }
 
-        private static IEnumerable<Measurement<double>> Measure() => Worst(Clients.SelectMany(client => client.Key.Read()))
-            .Select(report => new Measurement<double>(report.LagMs / 1000.0, new("type", report.Type), new("consumer", report.Name)));
+            // The cluster may be down, and a node of release 0.4.0 refuses it.
+            await caller.ReportAsync(report).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 }

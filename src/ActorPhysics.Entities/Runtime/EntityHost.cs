@@ -22,6 +22,9 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
 
     public EntityClient Client => _client.Value;
 
+    /// <summary>For <see cref="NodePorts.UsesEntities"/>.</summary>
+    public bool HasClient() => _client.IsValueCreated;
+
     /// <summary>The simulator replaces it.</summary>
     public Action<Action> RunHandlers { get; init; } = static work => HandlerThreads.Shared.Run(work);
 

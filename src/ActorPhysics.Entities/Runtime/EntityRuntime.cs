@@ -9,6 +9,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Scheduling;
@@ -35,6 +36,7 @@ internal sealed class EntityRuntime : IEntityRuntime
     private readonly ConditionalWeakTable<ReplicaActor, ShardScheduler> _schedulers = [];
     private readonly NodeCore _node;
     private readonly SplitMix64 _versions;
+    private readonly ConsumerReports _consumers;
     private long _hasClientsUntilUs;
 
     /// <param name="caller">Delivers timers, messages and answers.</param>
@@ -48,6 +50,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         RunHandlers = runHandlers;
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
+        _consumers = new ConsumerReports(caller);
         caller.Meter = node.Metrics.Entities is { } metrics ? new CallMeter(metrics, Types, new RecentCalls(caller.Clock)) : null;
         Deliverer = new EntityDeliverer(caller);
         Replies = new ReplySender(node);
@@ -95,9 +98,13 @@ internal sealed class EntityRuntime : IEntityRuntime
     public byte[] EncodeActivity()
     {
         NodeActivity activity = Caller.Meter?.Recent.Read() ?? new NodeActivity();
-        activity.Consumers.Add(Caller.Consumers.Read());
+        activity.Consumers.Add(_consumers.Read());
         return EntityRequests.Encode(activity);
     }
+
+    public void OnConsumersReported(ReadActivity report) => _consumers.Add(report);
+
+    public IEnumerable<NodeProblem> FindStalls(bool showsData) => _consumers.FindProblems(showsData);
 
     /// <summary>Callable on any loop.</summary>
     public void OnClientCall(MonotonicTime now) => Volatile.Write(ref _hasClientsUntilUs, (now + ClientPresence).Microseconds);

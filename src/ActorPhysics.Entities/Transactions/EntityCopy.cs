@@ -32,6 +32,9 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>Null until a handler has seen the state.</summary>
     public Commit? Commit { get; set; }
 
+    /// <summary>The last transaction of the round in which the entity has recorded events, or 0.</summary>
+    public ulong LastRecorder { get; set; }
+
     public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
     {
         bool saysRunsOnNodes = caller.SaysRunsOnNodes;

@@ -239,6 +239,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             DataFolder = _options.Node.DataDir,
             StoreFolder = storeFolder,
             Entities = _entities.Attach,
+            UsesEntities = _entities.HasClient,
         };
         _core = new NodeCore(withEntities, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);

@@ -83,6 +83,8 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
             return new NodeAnswer(node, Status: null, Now, answers[0].IsDone ? "the answer is not this node's status" : answers[0].Detail);
         }
 
+        // Every viewer sees the findings. The application's page has the details of a stall, for those who may see entities.
+        status = status with { Problems = [.. status.Problems.Select(each => each.Stall is "" ? each : each with { Description = each.Stall })] };
         return new NodeAnswer(node, status, Now, Trouble: null)
         {
             Causal = answers[1].IsDone && GeneratedMessages.TryParse(InspectReply.Parser, answers[1].Result.Span, out InspectReply? reply) ? reply : null,

@@ -46,6 +46,9 @@ internal static class NodeRules
             ProblemKind.WrongClock => As("Wrong clock", "Correct the clock; no restart is needed. See docs/operations/clocks.md.").AtOnce(),
             ProblemKind.Archive =>
                 As("Continuous backup", "Do what it says; writes go on meanwhile. See docs/operations/continuous-backup.md.").AtOnce(),
+            ProblemKind.StalledConsumer => As(
+                "Consumer stalled",
+                "Remove the cause, or skip the event with 'actorphysics entities skip-event'. See docs/operations/consumers.md.").AtOnce(),
             ProblemKind.NotServing => As("Not serving", "Read the node's log. A new space waits until enough nodes run a build that has it.").IfLasting(problem.Node),
             ProblemKind.OutOfSync => As("Backup out of sync", "Bring it back; it rejoins when it has caught up. Until then, stop no in-sync member.").IfLasting(),
             ProblemKind.BelowMinInSync => As("Below min-in-sync", "Bring the other members back, or replace them with 'actorphysics members'. Commands commit again when they have enough copies.").AtOnce(),

@@ -59,6 +59,9 @@ internal enum ProblemKind
 
     /// <summary>Continuous backup fails, or is behind.</summary>
     Archive,
+
+    /// <summary>A consumer or a projection of events keeps failing, or hangs.</summary>
+    StalledConsumer,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -74,10 +77,11 @@ public sealed class Health
     public HealthLevel Level => Problems.IsEmpty ? HealthLevel.Healthy : Problems[0].Level;
 
     /// <summary>
-    /// Whether every node and replica is in order. A backlog or a failing archive does not count, since a deployment may be its remedy.
-    /// Nor does a chosen single copy.
+    /// Whether every node and replica is in order. A backlog, a stalled consumer or a failing archive does not count, since a deployment may be
+    /// its remedy. Nor does a chosen single copy.
     /// </summary>
-    internal bool IsSound => Problems.All(problem => problem.Kind is ProblemKind.Backlog or ProblemKind.SingleCopy or ProblemKind.Archive);
+    internal bool IsSound =>
+        Problems.All(problem => problem.Kind is ProblemKind.Backlog or ProblemKind.SingleCopy or ProblemKind.Archive or ProblemKind.StalledConsumer);
 
     /// <summary>
     /// A node is unhealthy until it has started and caught up, while one of its running replicas knows no leader, while its build cannot run one of its
@@ -135,7 +139,7 @@ public sealed class Health
             .. answers.SelectMany(Shortages),
             .. answers.SelectMany(Splits),
             .. answers.SelectMany(status => NodeProblems(status, HealthLevel.Degraded))
-                .DistinctBy(problem => (problem.Description, problem.Kind == ProblemKind.Archive ? default : problem.Node)),
+                .DistinctBy(problem => (problem.Description, IsOfCluster(problem) ? default : problem.Node)),
             .. Divergences(replicas),
             .. Warnings(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
@@ -164,6 +168,8 @@ public sealed class Health
     public override string ToString() =>
         string.Join('\n', Problems.Take(MaxProblemsInText).Select(problem => problem.Description).Prepend(Level.ToString().ToLowerInvariant()))
         + (Problems.Length > MaxProblemsInText ? $"\nand {Problems.Length - MaxProblemsInText} more" : "");
+
+    private static bool IsOfCluster(HealthProblem problem) => problem.Kind is ProblemKind.Archive or ProblemKind.StalledConsumer;
 
     private static bool IsShard(GroupId group) => group.CompareTo(GroupCharter.FirstMadeGroup) >= 0;
 
@@ -243,6 +249,7 @@ public sealed class Health
                 {
                     { IsOfClock: true } => ProblemKind.WrongClock,
                     { IsOfArchive: true } => ProblemKind.Archive,
+                    { Stall.Length: > 0 } => ProblemKind.StalledConsumer,
                     _ => ProblemKind.NotServing,
                 },
                 Node = status.Node,

@@ -12,6 +12,7 @@ using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Journal;
 using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -59,6 +60,11 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         if (request.Operation.IsEmpty)
         {
             reply.Answer(node.Entities?.EncodeActivity() ?? []);
+        }
+        else if (GeneratedMessages.TryParse(ReadActivity.Parser, request.Operation, out ReadActivity? report) && report.Sender != 0)
+        {
+            node.Entities?.OnConsumersReported(report);
+            reply.Answer([]);
         }
         else
         {

@@ -90,6 +90,9 @@ internal sealed record NodePorts(
 
     /// <summary>Called once, on the loop, when the node first meets an entity. Null in a host without entities.</summary>
     public Func<NodeCore, IEntityRuntime>? Entities { get; init; }
+
+    /// <summary>Whether the node or its application has used entities. Until then, a status must not create their runtime.</summary>
+    public Func<bool>? UsesEntities { get; init; }
 }
 
 /// <summary>Runs entities beside the shards that this node leads. It lies above the node, because it needs a client. Used on the loop.</summary>
@@ -106,6 +109,12 @@ internal interface IEntityRuntime
 
     /// <summary>The answer to <see cref="RequestKind.EntityActivity"/>.</summary>
     byte[] EncodeActivity();
+
+    void OnConsumersReported(Wire.Protos.Entities.ReadActivity report);
+
+    /// <summary>The consumers and projections that have stalled.</summary>
+    /// <param name="showsData">Whether the asker may see ids and the texts of errors.</param>
+    IEnumerable<NodeProblem> FindStalls(bool showsData);
 
     /// <summary>Takes a call, or returns why not. Called on the replica's loop.</summary>
     RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token);

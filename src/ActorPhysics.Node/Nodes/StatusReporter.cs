@@ -5,8 +5,10 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -53,7 +55,7 @@ internal sealed class StatusReporter(NodeCore node)
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
             Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],
             ConfiguredGroups = only == default ? [.. node.Options.Groups.Select(group => group.Id)] : [],
-            Problems = only == default ? [.. Problems()] : [],
+            Problems = only == default ? [.. Problems(), .. Stalls(requester)] : [],
             Foundings = [.. FoundingsOf(only)],
             Unlinked = [.. node.Directory.Unlinked],
             GroupsStarted = node.Startup.Progress.Started,
@@ -96,6 +98,10 @@ internal sealed class StatusReporter(NodeCore node)
             .Concat(node.ExpectedShards.Problems)
             .Concat(node.Ports.HostProblem?.Invoke() is { } problem ? [new NodeProblem($"{node.Id}: {problem}", BlocksReadiness: true)] : []);
     }
+
+    private IEnumerable<NodeProblem> Stalls(Requester? requester) => node.Ports.UsesEntities?.Invoke() == true && node.Entities is { } entities
+        ? entities.FindStalls(showsData: requester?.Access?.Require(AccessRole.Read, EntityRequests.Name) is null)
+        : [];
 
     private GroupStatus WithoutReplica(GroupOrigin origin) => node.Replicas.LeftOutOf(origin) is var (replica, reason)
         ? Inactive(origin, Local(replica, ReplicaRole.Stopped, reason)) with { Fitness = ReplicaFitness.Unfit }

@@ -180,6 +180,9 @@ internal sealed record NodeProblem(string Description, bool BlocksReadiness)
     public bool IsOfClock { get; init; }
 
     public bool IsOfArchive { get; init; }
+
+    /// <summary>If a consumer or a projection has stalled: the start of the description, which has no data of entities. Otherwise empty.</summary>
+    public string Stall { get; init; } = "";
 }
 
 /// <summary>A transaction that is not over.</summary>
@@ -302,6 +305,7 @@ internal static class StatusMapping
         FoundingConflict = problem.IsFoundingConflict,
         Clock = problem.IsOfClock,
         Archive = problem.IsOfArchive,
+        Stall = problem.Stall,
     };
 
     private static NodeProblem FromMessage(Protos.NodeProblem message) =>
@@ -310,6 +314,7 @@ internal static class StatusMapping
             IsFoundingConflict = message.FoundingConflict,
             IsOfClock = message.Clock,
             IsOfArchive = message.Archive,
+            Stall = message.Stall,
         };
 
     private static Protos.GroupStatus ToMessage(GroupStatus status)

@@ -68,7 +68,8 @@ public sealed class ApplicationPageTests(Browser browser) : IClassFixture<Browse
         });
         await Expect(page.Locator("#destinations td[data-label=Destination]")).ToHaveTextAsync(["closed", "slow"]);
         await Expect(page.Locator("#dead-letters a")).ToHaveTextAsync(ShownId);
-        await Expect(page.Locator("#event-consumers")).ToContainTextAsync("failing");
+        await Expect(page.Locator("#event-consumers")).ToContainTextAsync("failing at event");
+        await Expect(page.Locator("#event-consumers")).ToContainTextAsync("IOException: paper jam");
         await Expect(page.Locator("#application-totals")).ToContainTextAsync("UTC, on 20");
         await FitsWithoutMarkupAsync(page);
 

@@ -42,13 +42,28 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
     public BusyRow[] ListBusiest() =>
         [.. RecentCalls.Rank(reports.SelectMany(report => report.Busiest)).Select(busy => new BusyRow(StoredText.NameOf(busy.Key.Span), busy.Calls))];
 
-    public ConsumerRow[] ListConsumers() =>
+    /// <param name="showsData">Whether the viewer may see ids and the texts of errors.</param>
+    public ConsumerRow[] ListConsumers(bool showsData) =>
     [
-        .. RunningConsumers.Worst(reports.SelectMany(report => report.Consumers))
-            .Select(consumer => new ConsumerRow(consumer.Type, consumer.Name, consumer.LagMs / 1000, consumer.HasFailed))
+        .. ConsumerReports.Worst(reports.SelectMany(report => report.Consumers))
+            .Select(consumer => RowOf(consumer, showsData))
             .OrderByDescending(row => row.LagSeconds)
             .ThenBy(row => row.Name, StringComparer.Ordinal),
     ];
+
+    private static ConsumerRow RowOf(ConsumerActivity report, bool showsData)
+    {
+        bool showsTrouble = showsData && report.ErrorType.Length > 0;
+        return new ConsumerRow(
+            report.Type,
+            report.Name,
+            ConsumerId.Of(report).Kind,
+            report.LagMs / 1000,
+            report.HasFailed,
+            report.IsStalled,
+            showsTrouble ? $"{report.ErrorType}: {report.Error}" : report.ErrorType,
+            showsTrouble && report.Event is { } open ? new StuckEvent(new EntityName(report.Type, open.Id), open.Number) : null);
+    }
 
     private static async Task<(NodeActivity? Report, string? Gap)> AskAsync(ClusterSource source, NodeAnswer node)
     {

@@ -86,7 +86,7 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             viewer.EntitiesRefusal is { } hidden ? Withheld<BusyRow>(hidden) : new(activity.ListBusiest(), Note: null),
             viewer.OutboxRefusal is { } denial ? Withheld<QueueRow>(denial) : owed!.ListQueues(),
             (viewer.OutboxRefusal ?? viewer.EntitiesRefusal) is { } refusal ? Withheld<DeadLetterRow>(refusal) : owed!.ListDead(),
-            activity.ListConsumers());
+            activity.ListConsumers(showsData: viewer.EntitiesRefusal is null));
     }
 
     private async Task<SearchView> SearchAsync(IQueryCollection query)

@@ -43,7 +43,10 @@ internal sealed record BusyRow(EntityName Entity, long Calls);
 
 internal sealed record DeadLetterRow(string Id, EntityName? Owner, string Queue, uint Attempts, ulong GivenUpAtMs, string Reason);
 
-internal sealed record ConsumerRow(string Type, string Name, long LagSeconds, bool HasFailed);
+internal sealed record ConsumerRow(
+    string Type, string Name, string Kind, long LagSeconds, bool HasFailed, bool IsStalled, string Error, StuckEvent? StuckAt);
+
+internal sealed record StuckEvent(EntityName Entity, long Number);
 
 /// <param name="Next">The id after which the next page begins; null on the last.</param>
 internal sealed record SearchView(FoundRow[] Rows, string? Next);

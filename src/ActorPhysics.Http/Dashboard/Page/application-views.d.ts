@@ -27,7 +27,17 @@ interface CallSummary { rate: number; figures: CallFigures }
 interface RequestRow { type: string; request: string; summary: CallSummary; calls: number[] }
 interface BusyRow { entity: EntityName; calls: number }
 interface DeadLetterRow { id: string; owner: EntityName | null; queue: string; attempts: number; givenUpAtMs: number; reason: string }
-interface ConsumerRow { type: string; name: string; lagSeconds: number; hasFailed: boolean }
+interface ConsumerRow {
+  type: string;
+  name: string;
+  kind: string;
+  lagSeconds: number;
+  hasFailed: boolean;
+  isStalled: boolean;
+  error: string;
+  stuckAt: StuckEvent | null;
+}
+interface StuckEvent { entity: EntityName; number: number }
 
 interface SearchView { rows: FoundRow[]; next: string | null }
 interface FoundRow { entity: EntityName; preview: string; stateBytes: number; changedAtMs: number }

@@ -1,7 +1,7 @@
 // The first page of a cluster with entities: their calls, and what they owe.
 import { barChart, lineChart, sparkline } from "./chart.js";
 import { html, render } from "./dom.js";
-import { className, deadLetterTable, entityWithType, listing, queueName } from "./entity-widgets.js";
+import { className, deadLetterTable, entityLink, entityWithType, listing, queueName } from "./entity-widgets.js";
 import { duration, plain } from "./text.js";
 import { badge, count, detailed, latency, linkToView, note, number, route, size, table, tile } from "./widgets.js";
 
@@ -33,7 +33,7 @@ export function showApplication(cluster, application) {
   render("requests", application.requests.length ? requestTable(application.requests) : note("No entity was called in the last five minutes."));
   render("busiest", ...listing(application.busiest, "No entity stands out.", busiestTable));
   render("destinations", ...listing(application.destinations, "Nothing is owed.", destinationTable));
-  render("event-consumers", application.consumers.length ? consumerTable(application.consumers) : note("No node runs a named consumer."));
+  render("event-consumers", application.consumers.length ? consumerTable(application.consumers) : note("No process reports one."));
   render("dead-letters", ...listing(application.deadLetters, "There are none.", deadLetterTable));
 }
 
@@ -124,9 +124,16 @@ const destinationTable = rows => table(["Destination", "State"], ["Pending", "Ol
   trouble(queue.dead, "bad"),
 ]));
 
+/** @param {ConsumerRow} consumer */
+function consumerState({ hasFailed, isStalled, stuckAt, error }) {
+  if (!hasFailed && !isStalled) return "running";
+  const where = stuckAt ? [` at event ${stuckAt.number} of `, entityLink(stuckAt.entity)] : [];
+  return html("span", {}, badge("bad", hasFailed ? "failing" : "hanging"), ...where, html("div", {}, plain(error)));
+}
+
 /** @param {ConsumerRow[]} rows */
 const consumerTable = rows => table(["Consumer", "State"], ["Behind by"], rows.map(consumer => [
-  detailed(plain(consumer.name), consumer.type),
-  consumer.hasFailed ? badge("bad", "failing") : "running",
+  detailed(plain(consumer.name), `${consumer.kind} of ${consumer.type}`),
+  consumerState(consumer),
   delay(consumer.lagSeconds),
 ]));

@@ -5,9 +5,9 @@ using ActorPhysics.Akka;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Hosts.Tests.Entities.Shop.Projections;
 using Akka.Streams;
 using Akka.Streams.Dsl;
-using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
@@ -74,13 +74,16 @@ public sealed class EventTests
         }
     }
 
-    [Fact]
-    public async Task A_table_gets_each_event_once_despite_failures_and_rivals_and_is_rebuilt_by_a_new_version()
+    [Theory]
+    [OnDatabase(Database.Sqlite)]
+    [OnDatabase(Database.Postgres)]
+    public async Task A_table_gets_each_event_once_despite_failures_and_rivals_and_is_rebuilt_by_a_new_version(Database kind)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
         EntityClient entities = cluster.EntitiesOf(1);
         EntityEvents<Noted> notes = entities.Events<Noted>("customer");
-        await using DbDataSource database = SqliteFactory.Instance.CreateDataSource($"Data Source={cluster.Folder}/report.db;Pooling=false");
+        await using var report = new Report(kind, cluster.Folder);
+        DbDataSource database = report.Source;
         await Task.WhenAll("abc".Select(id => entities.Get<Customer>($"{id}'").AskAsync(new Note(From: 1, Count: 400))));
 
         await Assert.ThrowsAsync<IOException>(() => notes.ProjectAsync("sums", Sums(version: 1, factor: 1, failsAt: 350)));

@@ -1,0 +1,50 @@
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Events;
+
+/// <summary>Checks that the events which a reader has seen are still there. Only an erasure may remove one, and that leaves a later mark.</summary>
+/// <param name="type">"type/".</param>
+internal sealed class EventFeedCheck(FeedSource source, ByteString type) : EntityFeedCheck(source, type)
+{
+    public static EntityException LostPosition() =>
+        new(EntityFailure.Cliff, $"The position is {Causes}, which may have taken events back. Begin anew.");
+
+    public static EntityException LostTables(string projection, Exception cause) => new(
+        EntityFailure.Cliff,
+        $"The tables of '{projection}' are {Causes}, and may show events that are lost. "
+        + "Save what you need of them, and raise the projection's Version to rebuild them.",
+        cause);
+
+    public override FeedAnchor AnchorOf(FeedEntry entry) => new()
+    {
+        Group = entry.Group,
+        Clock = entry.Clock,
+        Subject = SubjectOf(entry.Stream),
+        Number = RowOf(entry).Number,
+        Digest = DigestOf(entry.Event),
+    };
+
+    public override Exception Loss(FeedOffset resume) => LostPosition();
+
+    protected override async Task<bool> HasAsync(FeedAnchor anchor, CancellationToken cancellation) =>
+        await FindAsync(anchor, cancellation).ConfigureAwait(false) is { } entry
+        && (AnchorOf(entry).Equals(anchor) || (IsErasure(entry) && RowOf(entry).Number > anchor.Number));
+
+    /// <summary>A position comes from an event, so a cluster that has only later ones has not given it out.</summary>
+    protected override async Task<bool> IsPlausibleAsync(FeedOffset offset, CancellationToken cancellation)
+    {
+        UInt128 furthest = offset.Segments().Max(segment => segment.Position);
+        return await FindAsync(KeyRange.All, FeedOffset.Start, MayExplain, cancellation).ConfigureAwait(false) is not null;
+
+        bool MayExplain(FeedEntry entry) => new UInt128(entry.Clock, entry.Group) <= furthest || IsErasure(entry);
+    }
+
+    private static EventRow RowOf(FeedEntry entry) => EventRow.Parser.ParseFrom(entry.Event.Data);
+
+    private static bool IsErasure(FeedEntry entry) => RowOf(entry).Event.Name.Length == 0;
+}
