@@ -25,10 +25,17 @@ internal static class LineageRules
                 + "of its founding on every node";
         }
 
-        // A follower may still hold the proposal of a first leader that never committed; a leader that holds one cannot be ours.
+        // A follower may still hold the proposal of a first leader that never committed; a leader that holds one must not be followed.
         bool isBinding = theirs.Lineage.IsConfirmed || (isFromLeader && theirs.Lineage.Stage == LineageStage.Founding);
         return isBinding && IsFixed(state) && theirs.Lineage.Id != state.Lineage.Id ? FoundedSeparately : null;
     }
+
+    /// <summary>
+    /// Whether the sender may be this group's own first leader, which was replaced before it could commit. A leader of another founding shows
+    /// itself with its first commit.
+    /// </summary>
+    public static bool MayBeDeposedFounder(ReplicaState state, Lineage theirs, LeaderEpoch theirEpoch) =>
+        !theirs.IsConfirmed && theirEpoch < state.Epoch;
 
     /// <summary>Call before the message is handled, so that the lineage is recorded ahead of the entries that come with it.</summary>
     public static void Learn(ReplicaState state, Lineage theirs, bool isFromCurrentLeader)

@@ -37,6 +37,17 @@ public sealed class IdentityTests
     }
 
     [Fact]
+    public void A_first_leader_of_an_earlier_epoch_is_ignored_and_is_reported_only_once_it_has_committed()
+    {
+        ReplicaUnderTest replica = Start(Ours);
+        AppendEntries Append(LineageStage stage) =>
+            new(replica.From(2, 1) with { Stamp = Peer with { Lineage = new(12, stage) } }, default, [Entry(At(1, 1))], commit: null);
+
+        Assert.Empty(replica.Hear(Append(LineageStage.Founding)));
+        Assert.IsType<PeerRejected>(Assert.Single(replica.Hear(Append(LineageStage.Confirmed))));
+    }
+
+    [Fact]
     public void A_leader_of_the_first_release_is_followed()
     {
         ReplicaUnderTest replica = Start(Ours);

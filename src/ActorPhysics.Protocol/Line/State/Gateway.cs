@@ -105,7 +105,9 @@ internal sealed class Gateway(ReplicaState state)
             return true;
         }
 
-        if (!_rejected.Contains(peer))
+        bool mayBeOurs = reason == LineageRules.FoundedSeparately
+            && LineageRules.MayBeDeposedFounder(state, message.Envelope.Stamp.Lineage, message.Envelope.Epoch);
+        if (!mayBeOurs && !_rejected.Contains(peer))
         {
             _rejected = _rejected.Add(peer);
             state.Emit(new PeerRejected(peer, reason));
