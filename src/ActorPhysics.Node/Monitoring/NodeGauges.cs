@@ -40,7 +40,7 @@ internal sealed class NodeGauges(NodeCore node)
         meter.CreateObservableGauge("actorphysics.consumer.lag", ConsumerLag, "{event}", "On a leader, how far a named consumer is behind in its slowest stream.");
         meter.CreateObservableGauge("actorphysics.direct_link.up", DirectLinks, "{link}", "1 while the direct link with a peer is connected, 0 while Akka.Remote replaces it.");
         AddOfNode("health", "{level}", "0 is healthy, 1 degraded, and 2 not ready.", sample => (int)sample.Health);
-        AddOfNode("clock.offset", "s", "How far the node's wall clock is ahead of the majority's.", _ => node.Clock.Verdict.LeadMs / 1000.0);
+        AddOfNode("clock.offset", "s", "How far the node's wall clock is ahead of the majority's.", _ => node.Clock.Verdict.ReportedLeadMs / 1000.0);
         AddOfNode("certificate.expiry", "s", "The time until a certificate of the node's chain expires.", sample => sample.CertificateLeft?.TotalSeconds);
         AddOfNode("backup.timestamp", "s", "The Unix time of the last backup since the node started.", sample => sample.LastBackup?.UnixMilliseconds / 1000);
         AddOfNode("archive.age", "s", "The age of the last restore point of continuous backup.", sample => sample.ArchiveAge?.TotalSeconds);

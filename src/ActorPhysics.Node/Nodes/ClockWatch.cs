@@ -16,6 +16,9 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
+    // A slow answer sets no time, but it can still prove that a clock is wrong.
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
+
     // A handover tries each group only twice.
     private static readonly TimeSpan HandoverLife = TimeSpan.FromSeconds(10);
 
@@ -58,7 +61,7 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
         {
             MonotonicTime askedAt = node.Clock.Steady;
             node.Requests.AskDirectly(
-                peer, default, RequestKind.ReadClock, [], ClockJudge.LongestRoundTrip, answer => OnAnswer(peer, askedAt, answer), isCounted: false);
+                peer, default, RequestKind.ReadClock, [], AnswerTimeout, answer => OnAnswer(peer, askedAt, answer), isCounted: false);
         }
 
         // A new contradiction may rest on old readings, so it counts only if it outlasts a round of measurements.
@@ -67,7 +70,7 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
         _lastStanding = verdict.Standing;
         if (hasLasted)
         {
-            Report(Describe(verdict));
+            Report(verdict.AwaitsProof ? null : Describe(verdict));
             IsOutvoted = verdict.Standing == ClockStanding.Outvoted && (IsOutvoted || verdict.IsConfirmed);
         }
 
@@ -120,7 +123,7 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
         };
     }
 
-    private string? DescribeLogsAhead() => LeadersAhead.Count() is > 0 and var groups
+    private string? DescribeLogsAhead() => LeadersAhead.Count() is > 0 and var groups && !node.Clock.Verdict.AwaitsProof
         ? $"{node.Id} leads {groups} group(s) whose log time is ahead of its clock, and has not been set back yet"
         : null;
 

@@ -66,7 +66,10 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
             {
                 MonotonicTime now = Steady;
                 _judge.Read(now, OwnWallTime);
-                return new ClockVerdict(_judge.Standing, _judge.LeadMs, _judge.IsConfirmed(now, _nodes), [.. _judge.Dissenters]);
+                return new ClockVerdict(_judge.Standing, _judge.LeadMs, _judge.IsConfirmed(now, _nodes), [.. _judge.Dissenters])
+                {
+                    AwaitsProof = _judge.Standing != ClockStanding.Right && !_judge.IsProvenWrong,
+                };
             }
         }
     }
@@ -163,4 +166,10 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
 
 /// <param name="LeadMs">See <see cref="ClockJudge.LeadMs"/>.</param>
 /// <param name="IsConfirmed">See <see cref="ClockJudge.IsConfirmed"/>.</param>
-internal readonly record struct ClockVerdict(ClockStanding Standing, long LeadMs, bool IsConfirmed, NodeId[] Dissenters);
+internal readonly record struct ClockVerdict(ClockStanding Standing, long LeadMs, bool IsConfirmed, NodeId[] Dissenters)
+{
+    /// <summary>Whether the own clock is contradicted only by readings that may have arrived late. That is no cause for an alarm.</summary>
+    public bool AwaitsProof { get; init; }
+
+    public long ReportedLeadMs => AwaitsProof ? 0 : LeadMs;
+}

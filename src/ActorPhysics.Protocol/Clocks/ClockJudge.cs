@@ -33,6 +33,11 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
     /// <summary>As of the last call of <see cref="Read"/>.</summary>
     public ClockStanding Standing { get; private set; }
 
+    /// <summary>
+    /// Whether the own clock is contradicted by more than late messages could explain. It holds until the clock is right again.
+    /// </summary>
+    public bool IsProvenWrong { get; private set; }
+
     /// <summary>By how much the own clock is ahead of the others, or of the time before its jump. Negative if it is behind.</summary>
     public long LeadMs { get; private set; }
 
@@ -44,9 +49,11 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
         long ownMs = OffsetOf(own, now);
         if (!_isVerdictCurrent || Standing == ClockStanding.Jumped || Math.Abs(ownMs - _ownMs) > NoiseMs)
         {
+            bool hasJumped = _usedMs is not null && !IsNear(ownMs, _ownMs);
             _ownMs = ownMs;
             _isVerdictCurrent = true;
             Judge(now);
+            IsProvenWrong = Standing != ClockStanding.Right && (IsProvenWrong || hasJumped || !MayAgreeWithPeers());
         }
 
         return _usesOwn ? own : new LogTime((ulong)Math.Max(0, MillisecondsOf(now) + _usedMs.GetValueOrDefault()));
@@ -61,7 +68,8 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
         long offsetMs = OffsetOf(reading, now);
         if (!_peers.TryGetValue(peer, out Reading known) || offsetMs > known.OffsetMs + NoiseMs)
         {
-            _peers[peer] = new Reading(offsetMs, MeasuredAt: IsNear(offsetMs, known.OffsetMs) ? known.MeasuredAt : null, IsDoubted: false);
+            MonotonicTime? measuredAt = IsNear(offsetMs, known.OffsetMs) ? known.MeasuredAt : null;
+            _peers[peer] = new Reading(offsetMs, AtMostMs: long.MaxValue, measuredAt, IsDoubted: false);
             _isVerdictCurrent = false;
         }
         else if (offsetMs < known.OffsetMs - (BoundMs / 2) && !known.IsDoubted)
@@ -73,14 +81,16 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
     /// <summary>Takes a peer's answer to a question that was sent at <paramref name="askedAt"/>.</summary>
     public void Measure(NodeId peer, LogTime reading, MonotonicTime askedAt, MonotonicTime now)
     {
+        _isVerdictCurrent = false;
+        long atMostMs = OffsetOf(reading, askedAt);
         if (now - askedAt > LongestRoundTrip)
         {
             Hear(peer, reading, now);
+            _peers[peer] = _peers[peer] with { AtMostMs = atMostMs };
             return;
         }
 
-        _peers[peer] = new Reading(OffsetOf(reading, now), now, IsDoubted: false);
-        _isVerdictCurrent = false;
+        _peers[peer] = new Reading(OffsetOf(reading, now), atMostMs, now, IsDoubted: false);
     }
 
     /// <summary>Forgets the other peers, since their readings can no longer be checked.</summary>
@@ -114,7 +124,19 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
 
     private static bool IsNear(long oneMs, long otherMs) => Math.Abs(oneMs - otherMs) <= BoundMs;
 
+    /// <summary>The latest time that a majority has reached. Of two clocks this is the earlier.</summary>
+    private static long MedianOf(long[] sorted) => sorted[(sorted.Length - 1) / 2];
+
+    private static bool Agree(long[] sorted) => 2 * sorted.Count(offset => IsNear(offset, MedianOf(sorted))) > sorted.Length;
+
     private bool IsNearUsed(long offsetMs) => _usedMs is { } used && IsNear(offsetMs, used);
+
+    /// <summary>Judges as if each peer's clock were as near to the own one as its readings allow.</summary>
+    private bool MayAgreeWithPeers()
+    {
+        long[] nearest = [.. _peers.Values.Select(each => Math.Max(each.OffsetMs, Math.Min(_ownMs, each.AtMostMs))).Append(_ownMs).Order()];
+        return Agree(nearest) && IsNear(_ownMs, MedianOf(nearest));
+    }
 
     private void Judge(MonotonicTime now)
     {
@@ -126,10 +148,8 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
 
         _jumpedAt = null;
         long[] offsets = [.. _peers.Values.Select(each => each.OffsetMs).Append(_ownMs).Order()];
-
-        // The latest time that a majority has reached. Of two clocks this is the earlier.
-        long median = offsets[(offsets.Length - 1) / 2];
-        if (2 * offsets.Count(offset => IsNear(offset, median)) > offsets.Length)
+        long median = MedianOf(offsets);
+        if (Agree(offsets))
         {
             _wasAgreed = true;
             Follow(median);
@@ -172,6 +192,7 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
         _usedMs = _usesOwn ? _ownMs : offsetMs;
     }
 
+    /// <param name="AtMostMs">An upper bound of the offset, which only the answer to a question gives.</param>
     /// <param name="MeasuredAt">Null if the offset is known only from messages.</param>
-    private readonly record struct Reading(long OffsetMs, MonotonicTime? MeasuredAt, bool IsDoubted);
+    private readonly record struct Reading(long OffsetMs, long AtMostMs, MonotonicTime? MeasuredAt, bool IsDoubted);
 }

@@ -135,6 +135,56 @@ public sealed class ClockJudgeTests
         Assert.Equal(Day, Read(Day));
     }
 
+    [Theory]
+    [InlineData(new[] { -30 }, false)]
+    [InlineData(new[] { -30, -30 }, false)]
+    [InlineData(new[] { -30, Day }, false)]
+    [InlineData(new[] { 30 }, true)]
+    [InlineData(new[] { 30, 30 }, true)]
+    public void First_readings_prove_a_wrong_clock_only_if_no_delay_explains_them(int[] peers, bool isProven)
+    {
+        Hear(peers);
+        Read(0);
+        Assert.Equal(isProven, _judge.IsProvenWrong);
+
+        Measure(peers);
+        Read(0);
+        Assert.True(_judge.IsProvenWrong);
+
+        Measure(0, 0);
+        Read(0);
+        Assert.False(_judge.IsProvenWrong);
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(-6, true)]
+    public void A_slow_answer_proves_what_its_round_trip_cannot_explain(int error, bool isProven)
+    {
+        MonotonicTime askedAt = Now;
+        LogTime reading = Clock(error);
+        _elapsedMs += 8_000;
+
+        _judge.Measure(new NodeId(1), reading, askedAt, Now);
+        Read(0);
+
+        Assert.Equal(isProven, _judge.IsProvenWrong);
+    }
+
+    [Fact]
+    public void A_late_reading_of_a_peer_that_is_gone_is_no_jump_of_the_own_clock()
+    {
+        Hear(-30);
+        Read(0);
+
+        _judge.KeepOnly(_ => false);
+        Read(0);
+        Assert.False(_judge.IsProvenWrong);
+
+        Read(Day);
+        Assert.True(_judge.IsProvenWrong);
+    }
+
     private LogTime Clock(int error) => new((ulong)(StartMs + _elapsedMs + (error * 1000L)));
 
     private long Read(int own) => ((long)_judge.Read(Now, Clock(own)).UnixMilliseconds - StartMs - _elapsedMs) / 1000;
