@@ -91,7 +91,7 @@ public sealed class EntityTransaction
             {
                 if (claims is not [])
                 {
-                    new TransactionClaims(_entities.Caller, _hasEnded ? throw TransactionHandlers.Ended() : _copies).Take(copy, claims);
+                    new TransactionClaims(_entities.Caller, _hasEnded ? throw _handlers.Ended() : _copies).Take(copy, claims);
                 }
 
                 copy.State = after;
@@ -167,8 +167,8 @@ public sealed class EntityTransaction
         {
             if (_hasEnded)
             {
-                Body.Report(TransactionHandlers.Ended());
-                throw TransactionHandlers.Ended();
+                Body.Report(_handlers.Ended());
+                throw _handlers.Ended();
             }
 
             string name = key.ToStringUtf8();

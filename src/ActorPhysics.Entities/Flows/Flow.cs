@@ -11,6 +11,9 @@ namespace ActorPhysics.Entities.Flows;
 /// <param name="entity">The key of the handler's entity; null for a transaction's body.</param>
 internal sealed class Flow(FlowHost host, ByteString? entity)
 {
+    /// <summary>What code hears that goes on after <see cref="WasGivenUp"/>.</summary>
+    public const string GivenUpMessage = "The call or transaction has timed out, was cancelled or has failed, so this code can change nothing more.";
+
     // The open work from the moment when none was left. Work that begins later cannot bring it back to zero.
     private const int Closed = int.MinValue / 2;
 
@@ -20,6 +23,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     private FlowContext? _poolContext;
     private Exception? _fault;
     private volatile bool _hasReturned;
+    private volatile bool _wasGivenUp;
     private bool _hasEnded;
     private bool _hasReported;
 
@@ -46,6 +50,9 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     public bool IsSimulated => host.IsSimulated;
 
     public bool HasEnded => Volatile.Read(ref _hasEnded) || Volatile.Read(ref _openWork) < 0;
+
+    /// <summary>Whether its code was abandoned or threw. Work that outlives such a flow is no sign of a forgotten <c>await</c>.</summary>
+    public bool WasGivenUp => _wasGivenUp;
 
     /// <summary>Whether its code runs or blocks on some thread. An <c>await</c> occupies none.</summary>
     public bool OccupiesThread => Volatile.Read(ref _threads) > 0;
@@ -74,7 +81,15 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     }
 
     /// <summary>Ends the flow without waiting for its code, which .NET cannot stop.</summary>
-    public void Abandon(Exception reason) => End(reason);
+    public void Abandon(Exception reason)
+    {
+        if (!_hasReturned)
+        {
+            _wasGivenUp = true;
+        }
+
+        End(reason);
+    }
 
     /// <summary>Fails the flow with the exception of stray work, or logs it if it comes too late for that.</summary>
     public void Fail(Exception fault)
@@ -88,7 +103,8 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Logs the flow's first exception that no caller gets.</summary>
     public void Report(Exception fault)
     {
-        if (!Interlocked.Exchange(ref _hasReported, true))
+        bool isExpected = fault.GetBaseException() is InvalidOperationException { Message: GivenUpMessage };
+        if (!isExpected && !Interlocked.Exchange(ref _hasReported, true))
         {
             host.ReportStrayWork(fault, entity);
         }
@@ -175,6 +191,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
         catch (Exception fault)
         {
             Interlocked.CompareExchange(ref _fault, fault, comparand: null);
+            _wasGivenUp = true;
         }
 
         _hasReturned = true;

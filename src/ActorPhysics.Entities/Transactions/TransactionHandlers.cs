@@ -15,7 +15,8 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
     private FlowHost Host => entities.Services.Flows;
 
-    public static InvalidOperationException Ended() => new("The transaction has ended. Use its handles only inside its body, and await every call.");
+    public InvalidOperationException Ended() =>
+        new(body.WasGivenUp ? Flow.GivenUpMessage : "The transaction has ended. Use its handles only inside its body, and await every call.");
 
     public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(EntityType type, ByteString key, StoredState state, Message message)
     {

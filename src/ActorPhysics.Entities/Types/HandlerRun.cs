@@ -46,7 +46,7 @@ internal sealed class HandlerRun(
         try
         {
             ExceptionHandling.SetUnhandledExceptionHandler(
-                static fault => fault.GetBaseException() is InvalidOperationException { Message: OutsideHandler });
+                static fault => fault.GetBaseException() is InvalidOperationException { Message: OutsideHandler or Flow.GivenUpMessage });
             return true;
         }
         catch (InvalidOperationException)
@@ -63,9 +63,14 @@ internal sealed class HandlerRun(
             return context;
         }
 
+        _ = SurvivesLateUse.Value;
+        if (_flow.WasGivenUp)
+        {
+            throw new InvalidOperationException(Flow.GivenUpMessage);
+        }
+
         // The exception that is thrown may vanish in a task that nobody awaits.
         _flow.Fail(ExceptionDispatchInfo.SetCurrentStackTrace(new InvalidOperationException(OutsideHandler)));
-        _ = SurvivesLateUse.Value;
         throw new InvalidOperationException(OutsideHandler);
     }
 

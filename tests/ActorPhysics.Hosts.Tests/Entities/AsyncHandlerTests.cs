@@ -131,7 +131,7 @@ public sealed class AsyncHandlerTests
 
     private Task AskAsync(Play play) => _tester.AskAsync(play).WaitAsync(Patience);
 
-    private sealed class Log(TaskCompletionSource<string> first) : ILoggerFactory, ILogger
+    internal sealed class Log(TaskCompletionSource<string> first) : ILoggerFactory, ILogger
     {
         public ILogger CreateLogger(string categoryName) => this;
 

@@ -1,5 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
@@ -336,6 +338,57 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         gate.Set();
         await HostCluster.UntilAsync(async () => await Record.ExceptionAsync(() => wallet.AskAsync(block)) is null);
         Assert.Equal(["another request", block.Hook], (await Entities.States<WalletState>().GetAsync(_id))!.Notes);
+    }
+
+    [Theory]
+    [InlineData("cancelled in a handler", false)]
+    [InlineData("cancelled in the body", false)]
+    [InlineData("refused", false)]
+    [InlineData("not awaited", true)]
+    public async Task Code_that_outlives_its_transaction_is_blamed_only_for_a_forgotten_await(string end, bool isBlamed)
+    {
+        var logged = new TaskCompletionSource<string>();
+        await using ServiceProvider services =
+            new ServiceCollection().AddSingleton<ILoggerFactory>(_ => new AsyncHandlerTests.Log(logged)).BuildServiceProvider();
+        var entities = new EntityClient(await node.Cluster.ConnectAsync(), machines => machines.AddEntity<Scripted>("wallet"), services);
+        using var cancellation = new CancellationTokenSource();
+        var gate = new TaskCompletionSource();
+        var waiting = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        Task transaction = entities.WithTimeout(TimeSpan.FromMinutes(3)).TransactAsync(BodyAsync, cancellation.Token);
+        Task late = await waiting.Task;
+        if (end.StartsWith("cancelled", StringComparison.Ordinal))
+        {
+            await cancellation.CancelAsync();
+        }
+
+        Assert.Equal(isBlamed, await Record.ExceptionAsync(() => transaction) is null);
+        gate.SetResult();
+
+        string refusal = (await Assert.ThrowsAsync<InvalidOperationException>(() => late)).Message;
+        Assert.Equal(isBlamed, refusal.Contains("await every", StringComparison.OrdinalIgnoreCase));
+        Assert.Equal(isBlamed, logged.Task.IsCompleted);
+
+        Task BodyAsync(EntityTransaction attempt)
+        {
+            Task AskAsync(Play play) => attempt.Get<Scripted>(_id).AskAsync(play, cancellation: CancellationToken.None);
+            Task work = end == "cancelled in a handler"
+                ? AskAsync(Scripted.Async(self => AfterGateAsync(() => Task.FromResult(self.Data.Cents++))))
+                : AfterGateAsync(() => AskAsync(Scripted.Sync(self => self.Data.Cents++)));
+            return end switch
+            {
+                "refused" => throw new RefusedException("no"),
+                "not awaited" => Task.CompletedTask,
+                _ => work,
+            };
+        }
+
+        Task AfterGateAsync(Func<Task> step)
+        {
+            Task work = gate.Task.ContinueWith(_ => step(), TaskScheduler.Default).Unwrap();
+            waiting.SetResult(work);
+            return work;
+        }
     }
 
     private static void BlockOnDebit(EntityRef wallet) => DebitAsync(wallet).Wait();
