@@ -67,7 +67,7 @@ internal sealed class IndexSearch(StateIndex index, object value)
         bool isSample = index.HasOneSpelling(value);
         int limit = isSample ? SampleRows : EntityRequests.MaxPageRows;
         IEnumerable<Scan> outdated = Array.TrueForAll(pages, page => page.HasAllStamps)
-            ? stamps.Where(row => !row.Fits(index.Meaning)).Select(row => new Scan(byValue) { Index = StateStamp.IndexName, Value = row.Stamp })
+            ? stamps.Where(row => !index.Trusts(row)).Select(row => new Scan(byValue) { Index = StateStamp.IndexName, Value = row.Stamp })
             : [new Scan(byValue) { Index = "", Value = ByteString.Empty }];
         List<(Scan, bool)> scans = [.. outdated.Select(scan => (new Scan(scan) { Limit = limit }, isSample))];
         if (isSample && scans.Count > 0)

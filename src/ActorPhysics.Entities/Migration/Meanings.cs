@@ -12,19 +12,23 @@ namespace ActorPhysics.Entities.Migration;
 /// </summary>
 internal static class Meanings
 {
+    /// <summary>In a stamp that has meanings of release 0.4.0 only for that release's sake. A later one goes by the others.</summary>
+    public static readonly uint LegacyMark = HashOf("legacy meanings");
+
     /// <param name="descriptions">This build's first, then those of the earlier builds whose states mean the same.</param>
-    public static Meaning Of(params IEnumerable<string> descriptions) => new()
-    {
-        Hashes = { descriptions.Select(each => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(each)))) },
-    };
+    public static Meaning Of(params IEnumerable<string> descriptions) => new() { Hashes = { descriptions.Select(HashOf) } };
+
+    public static uint HashOf(string description) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(description)));
 
     /// <summary>What this build writes.</summary>
-    public static byte[] Stamp(this TypeSchema schema)
+    /// <param name="extras">A state that lacks these is not outdated.</param>
+    public static byte[] Stamp(this TypeSchema schema, uint[] extras)
     {
-        byte[] stamp = new byte[sizeof(uint) * schema.Meanings.Count];
-        for (int i = 0; i < schema.Meanings.Count; i++)
+        uint[] hashes = [.. schema.Meanings.Select(meaning => meaning.Hashes[0]), .. extras];
+        byte[] stamp = new byte[sizeof(uint) * hashes.Length];
+        for (int i = 0; i < hashes.Length; i++)
         {
-            BinaryPrimitives.WriteUInt32BigEndian(stamp.AsSpan(sizeof(uint) * i), schema.Meanings[i].Hashes[0]);
+            BinaryPrimitives.WriteUInt32BigEndian(stamp.AsSpan(sizeof(uint) * i), hashes[i]);
         }
 
         return stamp;

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Reflection;
 using System.Text;
 using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;
 
@@ -59,7 +59,18 @@ internal sealed class OrderedIndex
     };
 
     /// <summary>Whether the rows of the states with this stamp are right for this build.</summary>
-    public bool Trusts(StampRow stamp) => Array.TrueForAll(Members, member => stamp.Fits(member.Meaning));
+    public bool Trusts(StampRow stamp) => Array.TrueForAll(Members, member => member.Trusts(stamp));
+
+    /// <summary>Returns JSON in which the index's members are as this build would store them.</summary>
+    /// <exception cref="EntityException">This build cannot read the state.</exception>
+    public ByteString InOwnForm(EntityType type, string id, ByteString state)
+    {
+        bool isCurrent = state.IsEmpty || (Trusts(new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(state.Span)) }) && Members.All(IsOwn));
+        return isCurrent ? state : type.StateCodec.Encode(type.Read(id, state), maxBytes: int.MaxValue);
+
+        bool IsOwn(StateIndex member) =>
+            member.Spellings is null || (EqualValue.In(state, member) is var value && value.Key.AsSpan().SequenceEqual(KeyOf(member, value.Named)));
+    }
 
     public override string ToString() => string.Join(", ", Members.Select(member => member.Name));
 }

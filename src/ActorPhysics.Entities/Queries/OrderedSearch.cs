@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -23,20 +24,29 @@ internal sealed class OrderedSearch(
     /// <summary>Returns the first rows, and the position after which the next page begins; null on the last page.</summary>
     public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(QueryPlan plan, int limit, CancellationToken cancellation)
     {
-        if (await TryReadIndexAsync(plan, limit, cancellation).ConfigureAwait(false) is not var (rows, next))
+        // Most rows under the key of null are no match for an unkeyed value.
+        int pageRows = plan.Equal.Any(value => value.UnkeyedJson is not null) ? EntityRequests.MaxPageRows : limit;
+        while (await TryReadIndexAsync(plan, pageRows, cancellation).ConfigureAwait(false) is var (rows, next))
         {
-            return await ReadAllStatesAsync(plan, limit, cancellation).ConfigureAwait(false);
+            if (rows.Count > 0 || next is null || !plan.Equal.Any(value => value.IsAmbiguous))
+            {
+                return rows.Count > limit ? (rows[..limit], rows[limit - 1].Position) : (rows, next);
+            }
+
+            RequireTime(goesOn: true, $"The query by {plan.Index} ran out of time among the states in which a member is null or has no order.");
+            plan = plan.After(next);
         }
 
-        return rows.Count > limit ? (rows[..limit], rows[limit - 1].Position) : (rows, next);
+        ScanPage first = await ReadStatesAsync(plan, new Scan(), limit, cancellation).ConfigureAwait(false);
+        return ([.. first.Rows], first.HasMore ? first.Rows[^1].Position : null);
     }
 
     /// <summary>Returns the entities, other than the given one, that have these values: all of them, or at least two.</summary>
-    public async Task<List<EntityRow>> FindOthersAsync(OrderedIndex index, byte[] sortKey, ByteString entity, CancellationToken cancellation)
+    public async Task<List<EntityRow>> FindOthersAsync(QueryPlan values, ByteString entity, CancellationToken cancellation)
     {
         const int Wanted = 2;
         List<EntityRow> others = [];
-        for (QueryPlan? rest = QueryPlan.OfValue(index, sortKey); rest is not null && others.Count < Wanted;)
+        for (QueryPlan? rest = values; rest is not null && others.Count < Wanted;)
         {
             (List<EntityRow> rows, ByteString? next) = await ReadAsync(rest, Wanted + 1, cancellation).ConfigureAwait(false);
             others.AddRange(rows.Where(row => row.Key != entity));
@@ -55,7 +65,7 @@ internal sealed class OrderedSearch(
             if (await TryReadIndexAsync(rest, EntityRequests.MaxPageRows, cancellation).ConfigureAwait(false) is not { } page)
             {
                 count = 0;
-                await VisitAllStatesAsync(plan, _ => count++, cancellation).ConfigureAwait(false);
+                await VisitStatesAsync(plan, new Scan(), _ => count++, cancellation).ConfigureAwait(false);
                 break;
             }
 
@@ -69,35 +79,38 @@ internal sealed class OrderedSearch(
 
     private async Task<(List<EntityRow> Rows, ByteString? Next)?> TryReadIndexAsync(QueryPlan plan, int limit, CancellationToken cancellation)
     {
-        (KeyRange Range, ScanPage Page)[] pages = await ReadShardsAsync(plan.Index, plan.Range, limit, cancellation).ConfigureAwait(false);
-        StampRow[] stamps = [.. pages.SelectMany(each => each.Page.Stamps)];
-        if (!Array.TrueForAll(pages, each => each.Page.HasAllStamps) || !Array.TrueForAll(stamps, plan.Index.Trusts))
+        var ranges = new IndexRanges(_shards, type.Prefix, plan, limit, cancellation);
+        await ranges.ReadAsync().ConfigureAwait(false);
+        if (!ranges.AreTrusted)
         {
             return null;
         }
 
-        foreach (PositionRange unnamed in plan.UnnamedRanges)
+        ByteString[] marked = [.. ranges.Stamps.Where(row => row.Has(UnkeyedValues.Mark)).Select(row => row.Stamp).Distinct()];
+        if (plan.Range.OmitsStates && plan.Equal.Any(value => value.UnkeyedJson is not null || (value.IsAmbiguous && marked.Length > 0)))
         {
-            if ((await ReadShardsAsync(plan.Index, unnamed, limit: 1, cancellation).ConfigureAwait(false)).Any(each => each.Page.Rows.Count > 0))
-            {
-                return null;
-            }
+            QueryPlan withStates = plan with { Range = new PositionRange(plan.Range) { OmitsStates = false } };
+            return await TryReadIndexAsync(withStates, limit, cancellation).ConfigureAwait(false);
         }
 
-        return await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
+        foreach (ByteString stamp in plan.UnkeyedRange is null ? [] : marked)
+        {
+            var byStamp = new Scan { Index = StateStamp.IndexName, Value = stamp };
+            ranges.Pages.Add((KeyRange.All, await ReadStatesAsync(plan, byStamp, limit, cancellation).ConfigureAwait(false)));
+        }
+
+        (List<EntityRow> rows, ByteString? next) = await _shards.JoinAsync(ranges.Pages, cancellation).ConfigureAwait(false);
+        rows.RemoveAll(row => !plan.Matches(row.Position, row.State));
+        return (rows, next);
     }
 
-    private Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(
-        OrderedIndex index, PositionRange range, int limit, CancellationToken cancellation) =>
-        _shards.ReadShardsAsync(
-            new Scan { Prefix = type.Prefix, Index = index.StoredName, Range = range, Limit = limit }, ReadLevel.Strong, cancellation);
-
-    private async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAllStatesAsync(QueryPlan plan, int limit, CancellationToken cancellation)
+    /// <summary>Returns the first matches among all the states of a scan.</summary>
+    private async Task<ScanPage> ReadStatesAsync(QueryPlan plan, Scan states, int limit, CancellationToken cancellation)
     {
         var first = new SortedSet<EntityRow>(Comparer<EntityRow>.Create((one, other) => EntityScan.KeyOrder.Compare(one.Position, other.Position)));
         bool hasMore = false;
-        await VisitAllStatesAsync(plan, Keep, cancellation).ConfigureAwait(false);
-        return ([.. first], hasMore ? first.Max!.Position : null);
+        await VisitStatesAsync(plan, states, Keep, cancellation).ConfigureAwait(false);
+        return new ScanPage { Rows = { first }, HasMore = hasMore };
 
         void Keep(EntityRow row)
         {
@@ -106,11 +119,11 @@ internal sealed class OrderedSearch(
         }
     }
 
-    private async Task VisitAllStatesAsync(QueryPlan plan, Action<EntityRow> visit, CancellationToken cancellation)
+    private async Task VisitStatesAsync(QueryPlan plan, Scan states, Action<EntityRow> visit, CancellationToken cancellation)
     {
         for (ByteString? after = ByteString.Empty; after is not null;)
         {
-            var scan = new Scan { Prefix = type.Prefix, After = after, Limit = EntityRequests.MaxPageRows };
+            var scan = new Scan(states) { Prefix = type.Prefix, After = after, Limit = EntityRequests.MaxPageRows };
             (KeyRange, ScanPage)[] pages = await _shards.ReadShardsAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
             (List<EntityRow> rows, after) = await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
             foreach (EntityRow row in rows)
@@ -118,7 +131,7 @@ internal sealed class OrderedSearch(
                 if (InOwnForm(plan, row) is { } state && SortKeys.Of(plan.Index.StoredName, state.Span, out _) is { } key)
                 {
                     row.Position = ByteString.CopyFrom(OrderedRows.PositionOf(key, row.Key.Span, plan.Range.IsDescending));
-                    if (plan.Contains(row.Position))
+                    if (plan.Matches(row.Position, state))
                     {
                         visit(row);
                     }
@@ -134,12 +147,9 @@ internal sealed class OrderedSearch(
 
     private ByteString? InOwnForm(QueryPlan plan, EntityRow row)
     {
-        var stamp = new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(row.State.Span)) };
         try
         {
-            return plan.UnnamedRanges is [] && plan.Index.Trusts(stamp)
-                ? row.State
-                : type.StateCodec.Encode(type.Read(type.IdOf(row.Key), row.State), maxBytes: int.MaxValue);
+            return plan.Index.InOwnForm(type, type.IdOf(row.Key), row.State);
         }
         catch (EntityException fault)
         {

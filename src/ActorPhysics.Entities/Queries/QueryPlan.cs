@@ -10,15 +10,21 @@ namespace ActorPhysics.Entities.Queries;
 /// <summary>The part of one ordered index that answers a query.</summary>
 internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
 {
-    /// <summary>The sort keys of the members that are compared for equality.</summary>
-    public byte[] EqualValues { get; private init; } = [];
+    /// <summary>The members that are compared for equality, in the order of the index.</summary>
+    public EqualValue[] Equal { get; private init; } = [];
 
-    /// <summary>Where a build would have stored a compared value of an enum that it had no name for.</summary>
-    public PositionRange[] UnnamedRanges { get; private init; } = [];
+    /// <summary>The sort keys of <see cref="Equal"/>.</summary>
+    public byte[] EqualValues => KeysOf(Equal);
 
-    /// <summary>All states with these values in all members.</summary>
-    public static QueryPlan OfValue(OrderedIndex index, byte[] sortKey) =>
-        new(index, RangeOf(sortKey, EntityKeys.After(sortKey), isDescending: false));
+    /// <summary>For <c>!= null</c>: the range of null, in which the <see cref="UnkeyedValues"/> match as well.</summary>
+    public PositionRange? UnkeyedRange { get; private init; }
+
+    /// <summary>All states that have the same values as this one in all members.</summary>
+    public static QueryPlan OfValuesIn(OrderedIndex index, ByteString state)
+    {
+        EqualValue[] values = [.. index.Members.Select(member => EqualValue.In(state, member))];
+        return new QueryPlan(index, RangeOf(KeysOf(values), member: null, bounds: [], isDescending: false)) { Equal = values };
+    }
 
     /// <param name="order">A member; null for the order of the index.</param>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
@@ -46,15 +52,20 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
             throw new ArgumentException($"{last.Name} is a {last.ValueType.Name}, which an index compares for equality only.", nameof(conditions));
         }
 
-        (StateIndex Member, object? Value)[] values =
-            [.. index.Members.Take(equal.Length).Select(member => (member, Array.Find(equal, each => each.Member == member.Name)!.Value))];
-        byte[][] keys = [.. values.Select(each => OrderedIndex.KeyOf(each.Member, each.Value))];
-        byte[] prefix = [.. keys.SelectMany(key => key)];
-        return new QueryPlan(index, RangeOf(prefix, last, bounds, isDescending))
+        EqualValue[] values = [.. index.Members.Take(equal.Length)
+            .Select(member => EqualValue.Of(member, Array.Find(equal, each => each.Member == member.Name)!.Value))];
+        PositionRange range = RangeOf(KeysOf(values), last, bounds, isDescending);
+        if (equal.Any(each => each.Value is double.NaN))
         {
-            EqualValues = prefix,
-            UnnamedRanges =
-                [.. values.Index().Select(each => UnnamedRangeOf(keys[..each.Index], each.Item.Member, each.Item.Value)).OfType<PositionRange>()],
+            // As in C#, nothing equals it.
+            return new QueryPlan(index, RangeOf([], [], isDescending));
+        }
+
+        bool wantsAnyValue = bounds is not [] && last!.SharesKeyOfNull && bounds.All(each => each.Comparison == ExpressionType.NotEqual);
+        return new QueryPlan(index, range)
+        {
+            Equal = values,
+            UnkeyedRange = wantsAnyValue ? RangeOf([.. KeysOf(values), .. SortKeys.Null], member: null, bounds: [], isDescending) : null,
         };
 
         bool Fits(OrderedIndex candidate) => candidate.Members.Length >= needed.Length
@@ -65,23 +76,25 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
     /// <summary>The plan for what follows a position.</summary>
     public QueryPlan After(ByteString position) => this with
     {
-        Range = new PositionRange(Range) { From = Later(Range.From, ByteString.CopyFrom(EntityKeys.After(position.Span))) },
+        Range = RestOf(Range, position),
+        UnkeyedRange = UnkeyedRange is null ? null : RestOf(UnkeyedRange, position),
     };
 
-    public bool Contains(ByteString position) =>
-        EntityScan.KeyOrder.Compare(Range.From, position) <= 0 && EntityScan.KeyOrder.Compare(position, Range.To) < 0;
-
-    private static PositionRange? UnnamedRangeOf(byte[][] before, StateIndex member, object? value)
+    /// <summary>Whether a state at this position is a result.</summary>
+    public bool Matches(ByteString position, ByteString state)
     {
-        if (value is null || !member.ValueType.IsEnum || member.AsNumber(Enum.ToObject(member.ValueType, value)) is not { } number
-            || SortKeys.OfText(number).AsSpan().SequenceEqual(OrderedIndex.KeyOf(member, value)))
-        {
-            return null;
-        }
-
-        byte[] prefix = [.. before.SelectMany(key => key), .. SortKeys.OfText(number)];
-        return RangeOf(prefix, EntityKeys.After(prefix), isDescending: false);
+        bool isUnkeyed = UnkeyedRange is not null && Contains(UnkeyedRange, position)
+            && UnkeyedValues.JsonIn(state, Index.Members[Equal.Length].Kind, Index.Members[Equal.Length].StoredName) is not null;
+        return (isUnkeyed || Contains(Range, position)) && Array.TrueForAll(Equal, value => value.IsIn(state));
     }
+
+    private static byte[] KeysOf(EqualValue[] values) => [.. values.SelectMany(value => value.Key)];
+
+    private static bool Contains(PositionRange range, ByteString position) =>
+        EntityScan.KeyOrder.Compare(range.From, position) <= 0 && EntityScan.KeyOrder.Compare(position, range.To) < 0;
+
+    private static PositionRange RestOf(PositionRange range, ByteString position) =>
+        new(range) { From = Later(range.From, ByteString.CopyFrom(EntityKeys.After(position.Span))) };
 
     private static PositionRange RangeOf(byte[] from, byte[] to, bool isDescending) =>
         new() { From = ByteString.CopyFrom(from), To = ByteString.CopyFrom(to), IsDescending = isDescending };

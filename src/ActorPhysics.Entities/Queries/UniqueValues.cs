@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using System.Text;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
@@ -21,24 +22,25 @@ internal static class UniqueValues
     private const uint Locks = 4096;
 
     /// <summary>The values that the later state has and the earlier one has not.</summary>
-    public static (OrderedIndex Index, byte[] Value)[] GainedBy(EntityType type, ByteString before, ByteString after) =>
+    public static GainedValue[] GainedBy(EntityType type, ByteString before, ByteString after) =>
         type.OrderedIndexes is [] || ReferenceEquals(before, after)
             ? []
             : [.. from index in type.OrderedIndexes
                   where index.IsUnique
                   let value = ValueIn(index.StoredName, after)
-                  where value is not null && !Has(index.StoredName, before, value)
-                  select (index, value)];
+                  where value is not null && !Has(index.StoredName, InOwnForm(type, index, before), value)
+                  select new GainedValue(QueryPlan.OfValuesIn(index, after), value)];
 
     public static bool Has(string index, ByteString state, ReadOnlySpan<byte> value) => value.SequenceEqual(ValueIn(index, state));
 
     /// <exception cref="RequestException">A shard did not answer.</exception>
     public static async Task<UniqueClaim[]> ClaimAsync(
-        EntityCaller caller, EntityType type, ByteString entity, (OrderedIndex Index, byte[] Value)[] gained, TimeSpan timeout)
+        EntityCaller caller, EntityType type, ByteString entity, GainedValue[] gained, TimeSpan timeout)
     {
         List<UniqueClaim> claims = [];
-        foreach ((OrderedIndex index, byte[] value) in gained)
+        foreach ((QueryPlan holders, byte[] value) in gained)
         {
+            OrderedIndex index = holders.Index;
             var lockKey = ByteString.CopyFromUtf8($"$unique/{type.Name}/{XxHash32.HashToUInt32(value) % Locks}");
             EntityRow lockRow = await caller.LoadAsync(lockKey, timeout, CancellationToken.None).ConfigureAwait(false);
 
@@ -50,7 +52,7 @@ internal static class UniqueValues
                 Value = ByteString.CopyFrom(value),
                 Lock = lockKey,
                 LockVersion = lockRow.Version,
-                Holders = { await search.FindOthersAsync(index, value, entity, CancellationToken.None).ConfigureAwait(false) },
+                Holders = { await search.FindOthersAsync(holders, entity, CancellationToken.None).ConfigureAwait(false) },
                 Refusal = $"Another {type.Name} has the same {string.Join(" and ", index.Members.Select(member => member.Name))}.",
             });
         }
@@ -61,6 +63,42 @@ internal static class UniqueValues
     /// <summary>An outcome that gives a lock a new version.</summary>
     public static Outcome ChangeOfLock() => new() { State = ByteString.CopyFromUtf8("{}") };
 
-    private static byte[]? ValueIn(string index, ByteString state) =>
-        SortKeys.Of(index, state.Span, out bool hasNull) is var key && hasNull ? null : key;
+    /// <summary>A state that this build cannot read keeps the value that its JSON shows.</summary>
+    private static ByteString InOwnForm(EntityType type, OrderedIndex index, ByteString state)
+    {
+        try
+        {
+            return index.InOwnForm(type, id: "", state);
+        }
+        catch (EntityException)
+        {
+            return state;
+        }
+    }
+
+    /// <summary>The sort key, with the JSON of any string that has no key of its own. Null if the state is exempt.</summary>
+    private static byte[]? ValueIn(string index, ByteString state)
+    {
+        byte[] value = [];
+        foreach ((SortKind kind, string member) in SortKeys.MembersOf(index))
+        {
+            byte[] key = EqualValue.KeyIn(state, kind, member);
+            if (key.AsSpan().SequenceEqual(SortKeys.Null))
+            {
+                if (kind != SortKind.Text || UnkeyedValues.JsonIn(state, kind, member) is not { } json)
+                {
+                    return null;
+                }
+
+                key = [.. key, .. SortKeys.OfText(Encoding.UTF8.GetBytes(json))];
+            }
+
+            value = [.. value, .. key];
+        }
+
+        return value;
+    }
 }
+
+/// <param name="Holders">Finds the states that have the value.</param>
+internal readonly record struct GainedValue(QueryPlan Holders, byte[] Value);

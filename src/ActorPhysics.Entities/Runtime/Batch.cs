@@ -140,7 +140,7 @@ internal sealed class Batch(
         }
     }
 
-    private async Task<RefusedException?> ClaimAsync(EntityType known, (OrderedIndex, byte[])[] gained)
+    private async Task<RefusedException?> ClaimAsync(EntityType known, GainedValue[] gained)
     {
         try
         {

@@ -89,7 +89,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         };
         try
         {
-            (OrderedIndex, byte[])[] gained = UniqueValues.GainedBy(type, before.Bytes, after.Bytes);
+            GainedValue[] gained = UniqueValues.GainedBy(type, before.Bytes, after.Bytes);
             result.Claims.AddRange(await UniqueValues.ClaimAsync(Runtime.Caller, type, Key, gained, UniqueValues.Timeout).ConfigureAwait(false));
             return AnswerOf(result);
         }

@@ -31,6 +31,7 @@ internal sealed class EntityType
     private readonly bool _needsServices;
     private readonly bool _hasSteps;
     private readonly byte[] _stamp;
+    private readonly byte[] _stampOfUnkeyed;
 
     /// <summary>Describes an entity whose class only the nodes have.</summary>
     /// <param name="state">Null if no state is read.</param>
@@ -45,10 +46,14 @@ internal sealed class EntityType
         Prefix = ByteString.CopyFromUtf8($"{name}/");
         int[] steps = [.. StateCodec.Layout.Reach.Select(each => MigrationSteps.Of(each.Shape.Type).Latest).Where(latest => latest > 0).Order()];
         _hasSteps = steps.Length > 0;
-        IEnumerable<Meaning> ofIndexes = Indexes.Concat(OrderedIndexes.SelectMany(index => index.Members)).Select(index => index.Meaning).Distinct();
+        StateIndex[] indexed = [.. Indexes, .. OrderedIndexes.SelectMany(index => index.Members)];
+        IEnumerable<Meaning> ofIndexes = indexed.SelectMany(member => new[] { member.Meaning, member.Spellings }).OfType<Meaning>().Distinct();
         Meaning[] meanings = [.. ofIndexes, .. _hasSteps ? [Meanings.Of(string.Join(',', steps))] : (Meaning[])[]];
         Schema = new TypeSchema { Name = name, Meanings = { meanings.OrderBy(meaning => meaning.Hashes[0]) } };
-        _stamp = Schema.Stamp();
+        uint[] legacy = [.. indexed.Select(member => member.LegacyHash).OfType<uint>().Distinct().Order()];
+        uint[] extras = legacy is [] ? [] : [.. legacy, Meanings.LegacyMark];
+        _stamp = Schema.Stamp(extras);
+        _stampOfUnkeyed = Schema.Stamp([.. extras, UnkeyedValues.Mark]);
     }
 
     /// <exception cref="NotSupportedException">The class cannot be an entity.</exception>
@@ -144,9 +149,13 @@ internal sealed class EntityType
             : throw About(id, new EntityException(EntityFailure.TooLarge, $"The state would grow to {json.Length} bytes."));
     }
 
-    public ByteString WithStamp(ByteString state) => _stamp is []
-        ? state
-        : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, _stamp, isMigrated: _hasSteps && MigrationSteps.MayBeIn(state.Span)));
+    public ByteString WithStamp(ByteString state)
+    {
+        byte[] stamp = UnkeyedValues.AreIn(state, OrderedIndexes) ? _stampOfUnkeyed : _stamp;
+        return stamp is []
+            ? state
+            : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, stamp, isMigrated: _hasSteps && MigrationSteps.MayBeIn(state.Span)));
+    }
 
     public Commit NewCommit(ulong expectedVersion, int machineVersion)
     {

@@ -19,6 +19,7 @@ internal sealed class StateIndex
 
     // Whether the member's own JSON decides its value, with no migration step or other code of the user's on the way.
     private readonly bool _isDirect;
+    private readonly bool _trustsLegacyHash;
 
     private StateIndex(StoredObject state, StoredProperty property, OrderedIndexAttribute? ordered)
     {
@@ -41,14 +42,20 @@ internal sealed class StateIndex
         }
 
         StoredObject[] classes = [state, .. state.Layout.Subtypes.Select(each => state.Types.Of(each.Layout.Shape.Type)).OfType<StoredObject>()];
-        string code = ConverterCode(state) + string.Concat(classes.Select(OwnerCode));
+        var sources = new MemberSources(classes, property, _value);
         int steps = ordered is { IgnoresMigrationSteps: true } ? 0 : classes.Sum(each => each.Steps.Latest);
-        _isDirect = code.Length == 0 && steps == 0;
-        string way = $"{StoredName} {(item is null ? "one" : "many")} {StoredTypes.NumbersOf(property.Member, state.Layout)} {steps} {code}";
+        _isDirect = sources.Text.Length == 0 && steps == 0;
+        string way = $"{StoredName} {(item is null ? "one" : "many")} {StoredTypes.NumbersOf(property.Member, state.Layout)} {steps}";
 
-        // A name means the same in every build that knows it, and a query looks for the value's number as well.
+        // A query finds a value under each of its stored names, and under its number.
         bool goesByNames = ordered is not null && _isDirect && _value.IsEnum && !_value.IsDefined(typeof(FlagsAttribute));
-        Meaning = Meanings.Of((goesByNames ? ["names"] : DescribeValues()).Select(values => $"{way} {values}"));
+        Meaning = Meanings.Of((goesByNames ? ["names"] : DescribeValues()).Select(values => $"{way} {sources.Text} {values}"));
+        Spellings = goesByNames ? Meanings.Of(DescribeSpellings().Select(names => $"{way} spellings {names}")) : null;
+
+        string legacyCode =
+            LegacyCodeText.OfConverters(state, property, _value) + string.Concat(classes.Select(each => LegacyCodeText.OfOwner(each, property)));
+        LegacyHash = legacyCode.Length == 0 ? null : Meanings.HashOf($"{way} {legacyCode} {DescribeValues().First()}");
+        _trustsLegacyHash = !sources.HasFurtherInputs;
     }
 
     public string Name => _property.Member.Declaration!.Name;
@@ -56,6 +63,15 @@ internal sealed class StateIndex
     public string StoredName => _property.Name;
 
     public Meaning Meaning { get; }
+
+    /// <summary>For an enum whose <see cref="Meaning"/> leaves its names out. A state that fits this has this build's name for its value.</summary>
+    public Meaning? Spellings { get; }
+
+    /// <summary>The meaning under release 0.4.0, if the user's code has a part in that.</summary>
+    public uint? LegacyHash { get; }
+
+    /// <summary>Whether both null and one of the <see cref="Queries.UnkeyedValues"/> can occur.</summary>
+    public bool SharesKeyOfNull => _value == typeof(string) || _property.Member.Type == typeof(double?);
 
     /// <summary>Only in an ordered index.</summary>
     public SortKind Kind { get; }
@@ -79,6 +95,20 @@ internal sealed class StateIndex
                 $"{member} cannot be indexed, because it is computed or not stored. "
                 + "Store its value in the property itself, as with { get; private set; }.");
 
+    /// <summary>Whether the index rows of the states with this stamp are right for this build.</summary>
+    public bool Trusts(StampRow stamp) =>
+        stamp.Fits(Meaning) || (_trustsLegacyHash && LegacyHash is { } legacy && stamp.Has(legacy) && !stamp.Has(Meanings.LegacyMark));
+
+    public string JsonOf(object? value) => _item.TextOf(value, new WriteContext(JsonRole.State));
+
+    /// <summary>Null if the JSON is no value of this build's enum.</summary>
+    public Enum? TryReadEnum(JsonElement json)
+    {
+        Enum? value = null;
+        _ = RoundTrip.Attempt(() => value = (Enum?)_item.Read(json, new ReadContext(JsonRole.State, default)));
+        return value;
+    }
+
     /// <summary>Returns the value as the index holds it.</summary>
     /// <exception cref="ArgumentException">The value is of another type than the member, or cannot be found by its JSON.</exception>
     public byte[] Encode(object value)
@@ -87,6 +117,11 @@ internal sealed class StateIndex
         if (value.GetType() != _value)
         {
             throw new ArgumentException($"{Name} holds {_value.Name}, not {value.GetType().Name}.", nameof(value));
+        }
+
+        if (value is string && ScalarConverters.NeedsExtension(value))
+        {
+            throw new ArgumentException($"{Name} cannot be searched for a string with half a surrogate pair.", nameof(value));
         }
 
         return ValuesOf(_item, value) is [var only] && Contains(ValuesOf(_item, value), only)
@@ -148,7 +183,7 @@ internal sealed class StateIndex
             _ => Type.GetTypeCode(_value) is TypeCode.Decimal or >= TypeCode.SByte and <= TypeCode.UInt64 ? SortKind.Number : null,
         };
         string? problem = kind is null ? "Use a string, whole number, decimal, double, bool, enum, Guid, date, time or TimeSpan."
-            : kind != SortKind.Token && ConverterCode(state).Length > 0 ? "Its JSON converter hides its order."
+            : kind != SortKind.Token && LegacyCodeText.OfConverters(state, _property, _value).Length > 0 ? "Its JSON converter hides its order."
             : _property is { Field: null } or { MayBeUnset: true } ? "Its getter computes. Store its value in the property itself."
             : _property.Member.Declaration!.GetCustomAttribute<JsonIgnoreAttribute>() is { Condition: JsonIgnoreCondition.WhenWritingDefault }
                 ? "It is left out of the JSON when it has its default value."
@@ -156,24 +191,13 @@ internal sealed class StateIndex
         return problem is null ? kind!.Value : throw new NotSupportedException($"{Name} cannot be in an ordered index. {problem}");
     }
 
-    private string ConverterCode(StoredObject state)
+    /// <summary>This build's set of names first, then the sets from which it has grown by one value or at its end.</summary>
+    private IEnumerable<string> DescribeSpellings()
     {
-        MemberInfo[] declarations = [_property.Member.Declaration!, _property.Member.Type, _value];
-        IEnumerable<Type> converters = declarations.SelectMany(each => each.GetCustomAttributes<JsonConverterAttribute>())
-            .Select(attribute => attribute.ConverterType ?? attribute.GetType());
-        bool isOwnCollection = state.Types.Contract.ShapeOf(_property.Member.Type).Kind == ShapeKind.Enumerable;
-        return CodeText.Of(converters.Concat(isOwnCollection ? [_property.Member.Type] : []).SelectMany(CodeText.MethodsOf));
-    }
-
-    /// <summary>Accessors and callbacks may compute the member from any other one, and from the initial value of a new one.</summary>
-    private string OwnerCode(StoredObject state)
-    {
-        IEnumerable<MethodBase> accessors = state.Properties.Where(each => !each.IsWritten || (each.Field is null && _property.Field is null))
-            .SelectMany(each => (each.Member.Declaration as PropertyInfo)?.GetAccessors(nonPublic: true) ?? []);
-        MethodBase[] all = [.. CodeText.MethodsOf(state.Shape.Type)];
-        MethodBase[] code = [.. accessors, .. all.Where(each => each.Name.EndsWith("OnDeserialized", StringComparison.Ordinal))];
-        string members = string.Join(',', state.Properties.Select(each => each.Name));
-        return code is [] ? "" : CodeText.Of([.. code, .. all.OfType<ConstructorInfo>()]) + members;
+        string[] names = [.. Enum.GetValues(_value).Cast<Enum>().Distinct().Select(SpellingOf)];
+        IEnumerable<int> places = Enumerable.Range(0, names.Length);
+        IEnumerable<string>[] sets = [names, .. places.Select(count => names[..count]), .. places.Select(gap => names.Where((_, i) => i != gap))];
+        return sets.Select(set => string.Join(',', set.Order(StringComparer.Ordinal)));
     }
 
     /// <summary>This build's values first. An enum that has only gained values at its end reads what it read before.</summary>

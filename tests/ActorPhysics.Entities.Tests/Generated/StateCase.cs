@@ -80,15 +80,17 @@ internal sealed class StateCase
 
     public string Source => Edit == Edit.Add ? Build("Before", null) + Build("After", _target) : Build("Before", _target) + Build("After", _edited);
 
-    public static Assembly Compile(IEnumerable<StateCase> cases)
+    public static Assembly Compile(IEnumerable<StateCase> cases) => Compile(cases.Select(each => Usings + each.Source), OptimizationLevel.Debug);
+
+    public static Assembly Compile(IEnumerable<string> sources, OptimizationLevel level)
     {
         string[] libraries = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         using var image = new MemoryStream();
         EmitResult result = CSharpCompilation.Create(
             "States",
-            cases.Select(each => CSharpSyntaxTree.ParseText(Usings + each.Source)),
+            sources.Select(each => CSharpSyntaxTree.ParseText(each)),
             libraries.Select(path => MetadataReference.CreateFromFile(path)),
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary)).Emit(image);
+            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, optimizationLevel: level)).Emit(image);
         Assert.True(result.Success, string.Join('\n', result.Diagnostics.Where(each => each.Severity == DiagnosticSeverity.Error).Take(5)));
         return Assembly.Load(image.ToArray());
     }

@@ -121,6 +121,9 @@ public sealed class QueryTests
 
         Assert.Equal(
             cluster.EntitiesOf(1).States<Staged<Stage>>().Type.OrderedIndexes[0].Members[0].Meaning, later.Type.OrderedIndexes[0].Members[0].Meaning);
+        Assert.Contains(
+            cluster.EntitiesOf(1).States<Staged<Stage>>().Type.OrderedIndexes[0].Members[0].Spellings!.Hashes[0],
+            later.Type.OrderedIndexes[0].Members[0].Spellings!.Hashes);
         Assert.Equal(["paid"], await IdsAsync(later.Where(job => job.Stage == LongerStage.Paid)));
         await cluster.EntitiesOf(1).Get<Holder<Staged<Stage>>>("unnamed").AskAsync(new Staged<Stage> { Stage = (Stage)2 });
         Assert.Equal(["unnamed"], await IdsAsync(later.Where(job => job.Stage == LongerStage.Sent)));
@@ -167,13 +170,13 @@ public sealed class QueryTests
         Assert.DoesNotContain("unique", await cluster.SucceedsAsync("entities", "list"));
     }
 
-    private static async Task<List<string>> IdsAsync<T>(EntityQuery<T> query)
+    internal static async Task<List<string>> IdsAsync<T>(EntityQuery<T> query, int limit = 7)
         where T : class
     {
         List<string> ids = [];
         for (string? next = ""; next is not null;)
         {
-            (IReadOnlyDictionary<string, T> items, next) = await query.ReadAsync(next, limit: 7);
+            (IReadOnlyDictionary<string, T> items, next) = await query.ReadAsync(next, limit);
             ids.AddRange(items.Keys);
         }
 

@@ -2,17 +2,40 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Entities.Migration;
 
-/// <summary>Describes methods and all that they call outside .NET. The text changes with their code, and not with the rest of the build.</summary>
-internal static class CodeText
+/// <summary>
+/// Describes the code behind an indexed member as release 0.4.0 does, so that its stamps are understood and it understands ours. It cannot change.
+/// </summary>
+internal static class LegacyCodeText
 {
     private const int MaxMethods = 500;
 
-    public static string Of(IEnumerable<MethodBase> roots)
+    public static string OfConverters(StoredObject state, StoredProperty property, Type value)
+    {
+        MemberInfo[] declarations = [property.Member.Declaration!, property.Member.Type, value];
+        IEnumerable<Type> converters = declarations.SelectMany(each => each.GetCustomAttributes<JsonConverterAttribute>())
+            .Select(attribute => attribute.ConverterType ?? attribute.GetType());
+        bool isOwnCollection = state.Types.Contract.ShapeOf(property.Member.Type).Kind == ShapeKind.Enumerable;
+        return Of(converters.Concat(isOwnCollection ? [property.Member.Type] : []).SelectMany(ReachedCode.MethodsOf));
+    }
+
+    public static string OfOwner(StoredObject state, StoredProperty property)
+    {
+        IEnumerable<MethodBase> accessors = state.Properties.Where(each => !each.IsWritten || (each.Field is null && property.Field is null))
+            .SelectMany(each => (each.Member.Declaration as PropertyInfo)?.GetAccessors(nonPublic: true) ?? []);
+        MethodBase[] all = [.. ReachedCode.MethodsOf(state.Shape.Type)];
+        MethodBase[] code = [.. accessors, .. all.Where(each => each.Name.EndsWith("OnDeserialized", StringComparison.Ordinal))];
+        string members = string.Join(',', state.Properties.Select(each => each.Name));
+        return code is [] ? "" : Of([.. code, .. all.OfType<ConstructorInfo>()]) + members;
+    }
+
+    private static string Of(IEnumerable<MethodBase> roots)
     {
         List<MethodBase> methods = [.. roots.Distinct()];
         var text = new StringBuilder();
@@ -28,10 +51,6 @@ internal static class CodeText
 
         return text.ToString();
     }
-
-    /// <summary>The methods and constructors of a type and its base types outside .NET.</summary>
-    public static IEnumerable<MethodBase> MethodsOf(Type type) => TypeShape.Lineage(type).Where(each => !TypeShape.IsBaseLibrary(each))
-        .SelectMany(each => each.GetMembers(TypeShape.Declared).OfType<MethodBase>().OrderBy(method => method.MetadataToken));
 
     private static void Describe(MethodBase method, StringBuilder text, List<MethodBase> methods)
     {
@@ -52,7 +71,7 @@ internal static class CodeText
 
         if (method.GetCustomAttribute<StateMachineAttribute>() is { } iterator)
         {
-            methods.AddRange([.. MethodsOf(iterator.StateMachineType).Except(methods)]);
+            methods.AddRange([.. ReachedCode.MethodsOf(iterator.StateMachineType).Except(methods)]);
         }
     }
 
@@ -64,7 +83,7 @@ internal static class CodeText
         { DeclaringType: { } owner } when TypeShape.IsBaseLibrary(owner) => [],
 
         // An object that is created here may be called through an interface.
-        ConstructorInfo constructor => MethodsOf(constructor.DeclaringType!).Where(each => each.IsVirtual).Prepend(constructor),
+        ConstructorInfo constructor => ReachedCode.MethodsOf(constructor.DeclaringType!).Where(each => each.IsVirtual).Prepend(constructor),
         MethodBase called => [called],
         FieldInfo { IsStatic: true, DeclaringType.TypeInitializer: { } initializer } => [initializer],
         _ => [],

@@ -1,0 +1,109 @@
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Client;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Migration;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Queries;
+
+/// <summary>
+/// Reads one page of a plan's range from each shard. Another build may have spelt a compared value of an enum in another way, so it also reads the
+/// ranges of those spellings, and gives their rows the positions that they will have once they are rewritten. See docs/design/queries.md.
+/// </summary>
+internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, QueryPlan plan, int limit, CancellationToken cancellation)
+{
+    public List<(KeyRange Range, ScanPage Page)> Pages { get; } = [];
+
+    public IEnumerable<StampRow> Stamps => Pages.SelectMany(each => each.Page.Stamps);
+
+    /// <summary>Whether the rows of all states are right for this build.</summary>
+    public bool AreTrusted => Pages.TrueForAll(each => each.Page.HasAllStamps) && Stamps.All(plan.Index.Trusts);
+
+    private bool MayHaveOtherNames => plan.Equal.Any(value => value.Named is not null && !Stamps.All(stamp => stamp.Fits(value.Member.Spellings!)));
+
+    public async Task ReadAsync()
+    {
+        await ReadSpellingsAsync(searchesNames: false).ConfigureAwait(false);
+        if (AreTrusted && MayHaveOtherNames)
+        {
+            await ReadSpellingsAsync(searchesNames: true).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>This build's spelling comes last, because a state that is rewritten between the reads moves there.</summary>
+    private async Task ReadSpellingsAsync(bool searchesNames)
+    {
+        List<byte[]> prefixes = [[]];
+        foreach (EqualValue value in plan.Equal)
+        {
+            List<byte[]> longer = [];
+            foreach (byte[] prefix in prefixes)
+            {
+                List<byte[]> others = await OtherKeysAsync(prefix, value, searchesNames).ConfigureAwait(false);
+                others.RemoveAll(key => key.AsSpan().SequenceEqual(value.Key));
+                longer.AddRange(others.Append(value.Key).Select(key => (byte[])[.. prefix, .. key]));
+            }
+
+            prefixes = longer;
+        }
+
+        foreach (byte[] prefix in prefixes)
+        {
+            await ReadUnderAsync(prefix).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The search for names skips from each stored spelling to the next, so its cost does not depend on the number of states.</summary>
+    private async Task<List<byte[]>> OtherKeysAsync(byte[] prefix, EqualValue wanted, bool searchesNames)
+    {
+        if (!searchesNames || wanted.Named is null)
+        {
+            return wanted.KeyAsNumber is { } number ? [number] : [];
+        }
+
+        List<byte[]> keys = [];
+        var rest = new PositionRange { From = ByteString.CopyFrom(prefix), To = ByteString.CopyFrom(EntityKeys.After(prefix)) };
+        while (await ReadFirstAsync(rest).ConfigureAwait(false) is { } first)
+        {
+            var stored = EqualValue.In(first.State, wanted.Member);
+            if (wanted.Named.Equals(stored.Named))
+            {
+                keys.Add(stored.Key);
+            }
+
+            rest.From = ByteString.CopyFrom(EntityKeys.After([.. prefix, .. stored.Key]));
+        }
+
+        return keys;
+    }
+
+    private async Task<EntityRow?> ReadFirstAsync(PositionRange range) => (await ReadShardsAsync(range, rows: 1).ConfigureAwait(false))
+        .SelectMany(each => each.Page.Rows).MinBy(row => row.Position, EntityScan.KeyOrder);
+
+    private async Task ReadUnderAsync(byte[] prefix)
+    {
+        byte[] own = plan.Range.IsDescending ? SortKeys.Invert(plan.EqualValues) : plan.EqualValues;
+        byte[] stored = plan.Range.IsDescending ? SortKeys.Invert(prefix) : prefix;
+        var range = new PositionRange(plan.Range);
+        if (EntityScan.KeyOrder.Compare(range.From, range.To) < 0)
+        {
+            range.From = Move(range.From, own, stored);
+            range.To = Move(range.To, own, stored);
+        }
+
+        (KeyRange Range, ScanPage Page)[] pages = await ReadShardsAsync(range, limit).ConfigureAwait(false);
+        foreach (EntityRow row in own.AsSpan().SequenceEqual(stored) ? [] : pages.SelectMany(each => each.Page.Rows))
+        {
+            row.Position = Move(row.Position, stored, own);
+        }
+
+        Pages.AddRange(pages);
+
+        static ByteString Move(ByteString position, byte[] from, byte[] to) => ByteString.CopyFrom([.. to, .. position.Span[from.Length..]]);
+    }
+
+    private Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(PositionRange range, int rows) => shards.ReadShardsAsync(
+        new Scan { Prefix = typePrefix, Index = plan.Index.StoredName, Range = range, Limit = rows }, ReadLevel.Strong, cancellation);
+}

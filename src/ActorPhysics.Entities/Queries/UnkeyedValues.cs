@@ -1,0 +1,38 @@
+using System.Text.Json;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Storage;
+using ActorPhysics.Wire.Machines.Json;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Queries;
+
+/// <summary>
+/// The values that <see cref="SortKeys"/> files under null: a string with half a surrogate pair, and NaN. Those keys decide replicated state and
+/// cannot change, so a search tells these values apart by their JSON. See docs/design/queries.md.
+/// </summary>
+internal static class UnkeyedValues
+{
+    /// <summary>In the stamp of a state that has such a value in a member that can also be null.</summary>
+    public static readonly uint Mark = Meanings.HashOf("unkeyed value");
+
+    public static bool Includes(object? value) => value is double.NaN || (value is string && ScalarConverters.NeedsExtension(value));
+
+    /// <summary>The JSON of a member's value if it is one of these; otherwise null.</summary>
+    public static string? JsonIn(ByteString state, SortKind kind, string member) => (kind, MemberIn(state, member)) switch
+    {
+        (SortKind.Text, { ValueKind: JsonValueKind.Array } units) => units.GetRawText(),
+        (SortKind.Real, { ValueKind: JsonValueKind.String } text) when text.ValueEquals("NaN") => text.GetRawText(),
+        _ => null,
+    };
+
+    public static bool AreIn(ByteString state, OrderedIndex[] indexes) => indexes.Length > 0 && JsonTrailer.Of(state.Span).Form != JsonForm.Plain
+        && indexes.SelectMany(index => index.Members)
+            .Any(member => member.SharesKeyOfNull && JsonIn(state, member.Kind, member.StoredName) is not null);
+
+    public static JsonElement? MemberIn(ByteString state, string member)
+    {
+        var reader = new Utf8JsonReader(state.Span);
+        return !state.IsEmpty && reader.Read() ? StoredObject.Find(reader, member) : null;
+    }
+}
