@@ -7,7 +7,8 @@ namespace ActorPhysics.Entities.Migration;
 
 /// <summary>
 /// Describes a method by the operations on each path through it. Debug and Release builds differ in temporary variables, jumps and the direction
-/// of their conditions, and none of those shows here. Values are names: a constant, the number of an operation, or a test ('?') or its negation ('!').
+/// of their conditions, and none of those shows here.
+/// Values are names: a constant, the number of an operation, or a test ('?') or its negation ('!').
 /// </summary>
 internal sealed class CodePaths
 {

@@ -15,16 +15,16 @@ internal static class Meanings
     /// <summary>In a stamp that has meanings of release 0.4.0 only for that release's sake. A later one goes by the others.</summary>
     public static readonly uint LegacyMark = HashOf("legacy meanings");
 
+    /// <summary>In the stamp of a state that lacks an indexed member because its code rebuilds it. Rewriting it would change nothing.</summary>
+    public static readonly uint LeftOutMark = HashOf("member left out");
+
     /// <param name="descriptions">This build's first, then those of the earlier builds whose states mean the same.</param>
     public static Meaning Of(params IEnumerable<string> descriptions) => new() { Hashes = { descriptions.Select(HashOf) } };
 
     public static uint HashOf(string description) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(description)));
 
-    /// <summary>What this build writes.</summary>
-    /// <param name="extras">A state that lacks these is not outdated.</param>
-    public static byte[] Stamp(this TypeSchema schema, uint[] extras)
+    public static byte[] StampOf(params ReadOnlySpan<uint> hashes)
     {
-        uint[] hashes = [.. schema.Meanings.Select(meaning => meaning.Hashes[0]), .. extras];
         byte[] stamp = new byte[sizeof(uint) * hashes.Length];
         for (int i = 0; i < hashes.Length; i++)
         {

@@ -66,7 +66,7 @@ internal sealed class OrderedIndex
     public ByteString InOwnForm(EntityType type, string id, ByteString state)
     {
         bool isCurrent = state.IsEmpty || (Trusts(new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(state.Span)) }) && Members.All(IsOwn));
-        return isCurrent ? state : type.StateCodec.Encode(type.Read(id, state), maxBytes: int.MaxValue);
+        return isCurrent ? state : type.StateCodec.Write(type.Read(id, state)).Json;
 
         bool IsOwn(StateIndex member) =>
             member.Spellings is null || (EqualValue.In(state, member) is var value && value.Key.AsSpan().SequenceEqual(KeyOf(member, value.Named)));

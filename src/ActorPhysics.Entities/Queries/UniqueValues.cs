@@ -27,9 +27,10 @@ internal static class UniqueValues
             ? []
             : [.. from index in type.OrderedIndexes
                   where index.IsUnique
-                  let value = ValueIn(index.StoredName, after)
+                  let later = InOwnForm(type, index, after)
+                  let value = ValueIn(index.StoredName, later)
                   where value is not null && !Has(index.StoredName, InOwnForm(type, index, before), value)
-                  select new GainedValue(QueryPlan.OfValuesIn(index, after), value)];
+                  select new GainedValue(QueryPlan.OfValuesIn(index, later), value)];
 
     public static bool Has(string index, ByteString state, ReadOnlySpan<byte> value) => value.SequenceEqual(ValueIn(index, state));
 

@@ -31,7 +31,7 @@ internal sealed class EntityType
     private readonly bool _needsServices;
     private readonly bool _hasSteps;
     private readonly byte[] _stamp;
-    private readonly byte[] _stampOfUnkeyed;
+    private readonly StateIndex[] _rebuilt;
 
     /// <summary>Describes an entity whose class only the nodes have.</summary>
     /// <param name="state">Null if no state is read.</param>
@@ -52,8 +52,8 @@ internal sealed class EntityType
         Schema = new TypeSchema { Name = name, Meanings = { meanings.OrderBy(meaning => meaning.Hashes[0]) } };
         uint[] legacy = [.. indexed.Select(member => member.LegacyHash).OfType<uint>().Distinct().Order()];
         uint[] extras = legacy is [] ? [] : [.. legacy, Meanings.LegacyMark];
-        _stamp = Schema.Stamp(extras);
-        _stampOfUnkeyed = Schema.Stamp([.. extras, UnkeyedValues.Mark]);
+        _stamp = Meanings.StampOf([.. Schema.Meanings.Select(meaning => meaning.Hashes[0]), .. extras]);
+        _rebuilt = Array.FindAll(indexed, member => member.MayBeLeftOut);
     }
 
     /// <exception cref="NotSupportedException">The class cannot be an entity.</exception>
@@ -151,7 +151,12 @@ internal sealed class EntityType
 
     public ByteString WithStamp(ByteString state)
     {
-        byte[] stamp = UnkeyedValues.AreIn(state, OrderedIndexes) ? _stampOfUnkeyed : _stamp;
+        byte[] stamp = UnkeyedValues.AreIn(state, OrderedIndexes) ? [.. _stamp, .. Meanings.StampOf(UnkeyedValues.Mark)] : _stamp;
+        if (_rebuilt.Length > 0 && Array.Exists(_rebuilt, member => UnkeyedValues.MemberIn(state, member.StoredName) is null))
+        {
+            stamp = [.. stamp, .. Meanings.StampOf(Meanings.LeftOutMark)];
+        }
+
         return stamp is []
             ? state
             : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, stamp, isMigrated: _hasSteps && MigrationSteps.MayBeIn(state.Span)));

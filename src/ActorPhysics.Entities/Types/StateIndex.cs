@@ -45,6 +45,7 @@ internal sealed class StateIndex
         var sources = new MemberSources(classes, property, _value);
         int steps = ordered is { IgnoresMigrationSteps: true } ? 0 : classes.Sum(each => each.Steps.Latest);
         _isDirect = sources.Text.Length == 0 && steps == 0;
+        MayBeLeftOut = sources.Text.Length > 0 && !property.IsSettable;
         string way = $"{StoredName} {(item is null ? "one" : "many")} {StoredTypes.NumbersOf(property.Member, state.Layout)} {steps}";
 
         // A query finds a value under each of its stored names, and under its number.
@@ -69,6 +70,9 @@ internal sealed class StateIndex
 
     /// <summary>The meaning under release 0.4.0, if the user's code has a part in that.</summary>
     public uint? LegacyHash { get; }
+
+    /// <summary>Whether <see cref="StoredDocument"/> may leave the member out, since the state's code rebuilds it.</summary>
+    public bool MayBeLeftOut { get; }
 
     /// <summary>Whether both null and one of the <see cref="Queries.UnkeyedValues"/> can occur.</summary>
     public bool SharesKeyOfNull => _value == typeof(string) || _property.Member.Type == typeof(double?);
@@ -96,8 +100,11 @@ internal sealed class StateIndex
                 + "Store its value in the property itself, as with { get; private set; }.");
 
     /// <summary>Whether the index rows of the states with this stamp are right for this build.</summary>
-    public bool Trusts(StampRow stamp) =>
-        stamp.Fits(Meaning) || (_trustsLegacyHash && LegacyHash is { } legacy && stamp.Has(legacy) && !stamp.Has(Meanings.LegacyMark));
+    public bool Trusts(StampRow stamp)
+    {
+        bool fitsLegacy = _trustsLegacyHash && LegacyHash is { } legacy && stamp.Has(legacy) && !stamp.Has(Meanings.LegacyMark);
+        return (stamp.Fits(Meaning) || fitsLegacy) && !(MayBeLeftOut && stamp.Has(Meanings.LeftOutMark));
+    }
 
     public string JsonOf(object? value) => _item.TextOf(value, new WriteContext(JsonRole.State));
 

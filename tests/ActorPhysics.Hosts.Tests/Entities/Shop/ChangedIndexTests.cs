@@ -82,7 +82,8 @@ public sealed class ChangedIndexTests
         EntityClient entities = cluster.EntitiesOf(1);
         string?[] names = [null, null, null, "a\ud83d", "b\ud83d", "a\ufffd", "a", null];
         double?[] scores = [null, double.NaN, 1, double.PositiveInfinity];
-        Task AskAsync(int id, string? name) => entities.Get<Holder<Named>>($"{id}").AskAsync(new Named { Name = name, Score = scores[id % 4] });
+        Task AskAsync(int id, string? name) =>
+            entities.Get<Holder<Named>>($"{id}").AskAsync(new Named { IsSet = true, Name = name, Score = scores[id % 4] });
         await Task.WhenAll(names.Select((name, i) => AskAsync(i, name)));
 
         await Assert.ThrowsAsync<RefusedException>(() => AskAsync(9, "a\ud83d"));
@@ -101,6 +102,21 @@ public sealed class ChangedIndexTests
         await AgreeAsync(states, each => each.Score == scores[1], expected: 0);
         await AgreeAsync(states, each => each.Score > 0, expected: 4);
         await Assert.ThrowsAsync<ArgumentException>(() => states.FindAsync(each => each.Name, "\ud83d"));
+    }
+
+    [Fact]
+    public async Task A_member_that_is_rebuilt_in_place_of_being_stored_is_found()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Holder<Summed>>("job"));
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1);
+        await PutAsync(entities, "three", Summed.Of(1, 2));
+        await PutAsync(entities, "four", Summed.Of(4));
+
+        await AgreeAsync(entities.States<Summed>(), each => each.Total > 3, expected: 1);
+        Assert.Equal(["three"], (await entities.States<Summed>().FindAsync(each => each.Total, 3)).Items.Keys);
+        await Assert.ThrowsAsync<RefusedException>(() => PutAsync(entities, "rival", Summed.Of(3)));
+        await HostCluster.UntilAsync(async () => await entities.States<Summed>().CountOutdatedAsync() == 0);
     }
 
     private static async Task<EntityClient> ClientAsync<T>(HostCluster cluster)
@@ -153,5 +169,17 @@ public sealed class ChangedIndexTests
     {
         [Indexed] public string? Name { get; set; }
         public double? Score { get; set; }
+        public bool IsSet { get; set; }
+    }
+
+    [OrderedIndex(nameof(Total), IsUnique = true)]
+    public sealed class Summed : IJsonOnDeserialized
+    {
+        public List<int> Parts { get; set; } = [];
+        [Indexed] public int Total { get; private set; }
+
+        public static Summed Of(params List<int> parts) => new() { Parts = parts, Total = parts.Sum() };
+
+        public void OnDeserialized() => Total += Parts.Sum();
     }
 }
