@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
@@ -22,6 +23,7 @@ public sealed class EntityClient
     internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services, bool isOfNode = false)
     {
         Caller = new EntityCaller(client) { IsOfNode = isOfNode, SaysRunsOnNodes = types.HasOnlyContracts };
+        ConsumerGauges.Watch(Caller, Caller.Consumers.Read);
         Types = types;
         Services = new HandlerServices(services, client.Options.Clock) { Flows = FlowHost.For(Caller.Runtime, types, FlowHost.LoggerOf(services)) };
         ReadFilters = new ReadFilters(Services);

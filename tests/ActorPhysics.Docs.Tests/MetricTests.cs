@@ -12,7 +12,7 @@ public sealed class MetricTests
 {
     private const string Prefix = "actorphysics_";
 
-    private static readonly string[] SqlTables = ["actorphysics_journal", "actorphysics_snapshot"];
+    private static readonly string[] SqlTables = ["actorphysics_journal", "actorphysics_snapshot", "actorphysics_projection_histories"];
 
     [Fact]
     public async Task The_manual_names_exactly_the_metrics_of_a_running_node()

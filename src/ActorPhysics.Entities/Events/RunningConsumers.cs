@@ -20,7 +20,6 @@ internal sealed class RunningConsumers(EntityCaller caller)
     /// <summary>A consumer stays listed until it is cancelled, so its lag goes on growing after a failure.</summary>
     public ConsumerProgress Add(ConsumerId id, CancellationToken run)
     {
-        ConsumerGauges.Watch(this, Read);
         lock (_consumers)
         {
             _consumers.TryAdd(id, (new ConsumerProgress(id, caller.Clock), []));
