@@ -97,13 +97,13 @@ public sealed class RefusedStartTests : IDisposable
     private async Task<long> AddInServiceAsync(string data, params string[] settings)
     {
         await using WebApplication app = Service(data, settings);
-        Assert.True(await app.TryStartActorPhysicsAsync());
+        Assert.True(await app.TryStartActorPhysicsAsync(CancellationToken.None));
         EntityClient entities = app.Services.GetRequiredService<EntityClient>().WithTimeout(CommandLine.Patience);
-        long cents = await entities.Get<Wallet>("w0").AskAsync(new Add(1));
+        long cents = await entities.Get<Wallet>("w0").AskAsync(new Add(1), cancellation: CancellationToken.None);
         ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         PhysicsNode node = app.Services.GetRequiredService<global::Akka.Actor.ActorSystem>().GetActorPhysics();
         await HostCluster.UntilAsync(async () => (await node.GetStatusAsync()).Archive!.Restorable.UnixMilliseconds > now);
-        await app.StopAsync();
+        await app.StopAsync(CancellationToken.None);
         return cents;
     }
 

@@ -37,11 +37,11 @@ public sealed class OrderTests
         {
             foreach ((int call, char id) in "zaybzxcaw".Index())
             {
-                await transaction.Get<Customer>($"{id}{first}").AskAsync(new Note(first + (30 * call), Count: 30));
+                await transaction.Get<Customer>($"{id}{first}").AskAsync(new Note(first + (30 * call), Count: 30), cancellation: done.Token);
             }
-        })));
+        }, done.Token)));
 
-        await entities.States<CustomerState>().ListAsync();
+        await entities.States<CustomerState>().ListAsync(cancellation: done.Token);
         await HostCluster.UntilAsync(async () => !await new Projector<Noted>(notes, "notes", projection).IsBehindAsync(default));
         await done.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
