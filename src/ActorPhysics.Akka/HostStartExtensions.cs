@@ -36,11 +36,16 @@ public static class HostStartExtensions
         try
         {
             Task<Exception> refused = StartRefusals.Intercept(host.Services);
-            system = host.Services.GetRequiredService<ActorSystem>();
+            Task started;
+            using (new EarlyStopSignals(host.Services.GetRequiredService<IHostApplicationLifetime>()))
+            {
+                system = host.Services.GetRequiredService<ActorSystem>();
 
-            // The constructor of a hosted service may ask for the node, and the host would log its failure.
-            _ = host.Services.GetServices<IHostedService>();
-            Task started = host.StartAsync(cancellation);
+                // The constructor of a hosted service may ask for the node, and the host would log its failure.
+                _ = host.Services.GetServices<IHostedService>();
+                started = host.StartAsync(cancellation);
+            }
+
             if (await Task.WhenAny(started, refused).ConfigureAwait(false) == started)
             {
                 await started.ConfigureAwait(false);
