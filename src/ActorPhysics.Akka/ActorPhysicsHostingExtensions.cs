@@ -13,7 +13,6 @@ using Akka.Hosting;
 using Akka.Persistence.Sql.Config;
 using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
 namespace ActorPhysics.Akka;
@@ -83,15 +82,9 @@ public static class ActorPhysicsHostingExtensions
             StartOrRefuseAsync(system, registry, hosted, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));
     }
 
-    /// <summary>
-    /// Lets dependency injection supply the node's <see cref="EntityClient"/>, and the system's <see cref="TimeProvider"/> unless one is registered.
-    /// Akka.Hosting's own callback runs too late to add a service.
-    /// </summary>
-    public static IServiceCollection AddEntityClient(this IServiceCollection services)
-    {
-        services.TryAddSingleton(TimeProvider.System);
-        return services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
-    }
+    /// <summary>Lets dependency injection supply the node's <see cref="EntityClient"/>. Akka.Hosting's own callback runs too late to add a service.</summary>
+    public static IServiceCollection AddEntityClient(this IServiceCollection services) =>
+        services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
 
     private static async Task StartOrRefuseAsync(ActorSystem system, IActorRegistry registry, HostedNode hosted, bool formsCluster)
     {

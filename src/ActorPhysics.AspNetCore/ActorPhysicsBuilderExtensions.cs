@@ -1,6 +1,8 @@
+using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Akka;
 using Akka.Configuration;
 using Akka.Hosting;
+using Microsoft.AspNetCore.Http.Json;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -39,6 +41,10 @@ public static class ActorPhysicsBuilderExtensions
         builder.Services.AddActorPhysicsMonitoring();
         builder.Services.AddEntityClient();
         AddStrictRequests(builder.Services);
+        if (builder is WebApplicationBuilder web)
+        {
+            web.Host.ConfigureContainer<object>(AddDefaultClock);
+        }
 
         // After a failure Akka.Hosting calls back again with the same builder, whose leftovers would cause another error.
         Lazy<AkkaConfigurationBuilder>? once = null;
@@ -58,6 +64,13 @@ public static class ActorPhysicsBuilderExtensions
             return akka;
         }
     }
+
+    /// <summary>
+    /// Runs when the application is built, because an earlier registration would defeat the application's own <c>TryAddSingleton</c>. The last
+    /// registration of a service wins, so this one goes first.
+    /// </summary>
+    private static void AddDefaultClock(HostBuilderContext context, object container) =>
+        (container as IServiceCollection)?.Insert(0, ServiceDescriptor.Singleton(TimeProvider.System));
 
     private static void Override(ActorPhysicsOptions options, IConfigurationSection settings)
     {
@@ -98,5 +111,21 @@ public static class ActorPhysicsBuilderExtensions
             json.SerializerOptions.RespectNullableAnnotations = true;
             json.SerializerOptions.RespectRequiredConstructorParameters = true;
         });
+        services.PostConfigure<JsonOptions>(json => json.SerializerOptions.TypeInfoResolver =
+            JsonTypeInfoResolver.Combine([.. json.SerializerOptions.TypeInfoResolverChain]).WithAddedModifier(OmitUnexpectedNulls));
+    }
+
+    /// <summary>The same option would fail a response with null where its type allows none. Allowing null would change the schema.</summary>
+    private static void OmitUnexpectedNulls(JsonTypeInfo type)
+    {
+        foreach (JsonPropertyInfo property in type.Options.RespectNullableAnnotations ? type.Properties : [])
+        {
+            bool mayBeIgnored = property.Set is null && (type.Options.IgnoreReadOnlyProperties || type.Options.IgnoreReadOnlyFields);
+            if (property is { Get: not null, IsGetNullable: false, PropertyType.IsValueType: false } && !mayBeIgnored)
+            {
+                Func<object, object?, bool>? own = property.ShouldSerialize;
+                property.ShouldSerialize = (owner, value) => value is not null && own?.Invoke(owner, value) != false;
+            }
+        }
     }
 }

@@ -1,7 +1,6 @@
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -14,12 +13,8 @@ public static class MonitoringServiceExtensions
     /// Serves metrics, probes and the dashboard at the <c>http.address</c> of the node of <c>AddActorPhysics</c> or <c>WithActorPhysics</c>, once the application
     /// has started. Without that setting it opens no port.
     /// </summary>
-    public static IServiceCollection AddActorPhysicsMonitoring(this IServiceCollection services)
-    {
-        // The test host supplies a clock. In a service without entities, no other call of ours can register one.
-        services.TryAddSingleton(TimeProvider.System);
-        return services.AddHostedService(provider => new EndpointService(provider));
-    }
+    public static IServiceCollection AddActorPhysicsMonitoring(this IServiceCollection services) =>
+        services.AddHostedService(provider => new EndpointService(provider));
 
     private sealed class EndpointService(IServiceProvider services) : IHostedLifecycleService
     {

@@ -35,7 +35,7 @@ internal sealed class DiaryApp(IHost host) : IAsyncDisposable
     public static async Task<DiaryApp> StartWithAsync(Action<IServiceCollection> test, string hocon = "")
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.Services.AddSingleton<Risk>().AddEntityClient().AddAkka("diaries", akka => akka
+        builder.Services.AddSingleton(TimeProvider.System).AddSingleton<Risk>().AddEntityClient().AddAkka("diaries", akka => akka
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
             .AddHocon($"akka.stdout-loglevel = off\n{hocon}", HoconAddMode.Prepend)
             .WithActorPhysics(physics => physics.AddEntity<Diary>("diary").ConfigureEffects((effects, _) => effects

@@ -17,7 +17,9 @@ internal sealed partial class ParityCheck(IServiceProvider services, PhysicsSetu
     public void Run(PhysicsSettings settings)
     {
         List<string> differences = [.. OfStandIns(settings).Distinct(StringComparer.Ordinal), .. OfStorage()];
-        if (services.GetService<ClockOfTestOnly>() is not null)
+
+        // A web application gets its default clock only when it is built, after the test's.
+        if (services.GetService<ClockOfTestOnly>() is not null && !services.GetServices<TimeProvider>().Contains(TimeProvider.System))
         {
             differences.Add("Only the test registers a TimeProvider. Call services.AddSingleton(TimeProvider.System) in the application.");
         }

@@ -1,7 +1,11 @@
+using System.Text.Json;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Entities;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
 
 namespace ActorPhysics.Akka.Testing.Tests.Parity;
@@ -51,15 +55,40 @@ public sealed class ParityCheckTests
     }
 
     [Fact]
-    public void Each_way_to_host_a_node_registers_a_clock_and_keeps_that_of_the_application()
+    public void A_web_application_has_the_systems_clock_by_default() => Assert.Same(TimeProvider.System, ClockOfWebApplication(_ => { }));
+
+    [Fact]
+    public void A_clock_that_the_application_tries_to_add_afterwards_wins()
     {
         TimeProvider own = new FakeTimeProvider();
+        IServiceCollection plain = new ServiceCollection().AddEntityClient().AddActorPhysicsMonitoring();
+        plain.TryAddSingleton(own);
+        using ServiceProvider services = plain.BuildServiceProvider();
 
-        Assert.Same(TimeProvider.System, ClockOf(new ServiceCollection().AddEntityClient()));
-        Assert.Same(TimeProvider.System, ClockOf(new ServiceCollection().AddActorPhysicsMonitoring()));
-        Assert.Same(own, ClockOf(new ServiceCollection().AddSingleton(own).AddEntityClient().AddActorPhysicsMonitoring()));
+        Assert.Same(own, services.GetService<TimeProvider>());
+        Assert.Same(own, ClockOfWebApplication(later => later.TryAddSingleton(own)));
+    }
 
-        static object? ClockOf(IServiceCollection services) => services.Last(each => each.ServiceType == typeof(TimeProvider)).ImplementationInstance;
+    [Fact]
+    public void An_unexpected_null_is_refused_in_a_request_and_left_out_of_a_response()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateBuilder();
+        builder.AddActorPhysics("json", physics => physics.AddEntity<Diary>("diary"));
+        using WebApplication app = builder.Build();
+        JsonSerializerOptions json = app.Services.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions;
+
+        Assert.Throws<JsonException>(() => JsonSerializer.Deserialize<Person>("""{"name":null,"note":null}""", json));
+        Assert.Equal("""{"note":null}""", JsonSerializer.Serialize(new Person(null!, null), json));
+        Assert.Equal("""{"name":"a","note":"b"}""", JsonSerializer.Serialize(new Person("a", "b"), json));
+    }
+
+    private static TimeProvider ClockOfWebApplication(Action<IServiceCollection> afterwards)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateBuilder();
+        builder.AddActorPhysics("clock", physics => physics.AddEntity<Diary>("diary"));
+        afterwards(builder.Services);
+        using WebApplication app = builder.Build();
+        return app.Services.GetRequiredService<TimeProvider>();
     }
 
     private static Task<string> ReplyAsync(object request, string key, CancellationToken cancellation) => Task.FromResult("stand-in");
@@ -68,4 +97,6 @@ public sealed class ParityCheckTests
         .RemoveAll<TimeProvider>()
         .UseActorPhysicsInMemory(new FakeTimeProvider())
         .ReplaceDestinations(effects => effects.AddService<Charge, string>("mail", ReplyAsync).AddService<Attempt, string>("cards", ReplyAsync));
+
+    private sealed record Person(string Name, string? Note);
 }
