@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Types;
@@ -93,12 +94,21 @@ public sealed class EntityEvents<TEvent>
         string? after, ReadGate gate, [EnumeratorCancellation] CancellationToken cancellation)
     {
         FeedOffset offset = await Feed.ParseAsync(after, cancellation).ConfigureAwait(false);
+
+        // The reader's own history also has the anchors of entities that a read filter hides, so the tokens get another.
+        FeedHistory shown = offset.History;
         while (true)
         {
             foreach (StoredEvent stored in await WaitForEventsAsync(offset, cancellation).ConfigureAwait(false))
             {
                 offset = stored.After;
-                if (await gate.AllowsAsync(stored.Key, cancellation).ConfigureAwait(false) && Decode(stored) is { } happened)
+                if (!await gate.AllowsAsync(stored.Key, cancellation).ConfigureAwait(false))
+                {
+                    continue;
+                }
+
+                shown = shown.WithAnchorIn(offset.History, EntityFeedCheck.SubjectOf(stored.Key));
+                if (Decode(stored.Key, stored.Row, Feed.TokenOf(offset.With(shown))) is { } happened)
                 {
                     yield return happened;
                 }

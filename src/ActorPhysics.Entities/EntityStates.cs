@@ -147,12 +147,12 @@ public sealed class EntityStates<TState>
     /// <param name="after">An <see cref="EntityChange{TState}.Token"/>, to go on from there.</param>
     /// <exception cref="EntityException"><see cref="EntityFailure.Cliff"/>: changes may have been missed.</exception>
     public IAsyncEnumerable<EntityChange<TState>> WatchAsync(string id, string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after), NewGate(), _type.KeyOf(id), cancellation);
+        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after, NewGate()), cancellation);
 
     /// <summary>As <see cref="WatchAsync"/>, for all entities whose ids begin with a prefix. The changes of each entity come in order.</summary>
     /// <inheritdoc cref="WatchAsync"/>
     public IAsyncEnumerable<EntityChange<TState>> WatchAllAsync(string prefix = "", string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after), NewGate(), only: null, cancellation);
+        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after, NewGate()), cancellation);
 
     internal static void RequirePageSize(int limit)
     {
@@ -207,27 +207,12 @@ public sealed class EntityStates<TState>
         }
     }
 
-    /// <param name="only">The watched entity; null for a prefix.</param>
-    private async IAsyncEnumerable<EntityChange<TState>> FollowAsync(
-        EntityWatch watch, ReadGate gate, ByteString? only, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<EntityChange<TState>> FollowAsync(EntityWatch watch, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (only is not null)
-        {
-            await gate.RequireAsync(only, cancellation).ConfigureAwait(false);
-        }
-
+        await watch.RequireAccessAsync(cancellation).ConfigureAwait(false);
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         await foreach ((ByteString key, ByteString state, string token) in watch.ReadAsync(cancellation).ConfigureAwait(false))
         {
-            if (only is not null)
-            {
-                await gate.RequireAsync(key, cancellation).ConfigureAwait(false);
-            }
-            else if (!await gate.AllowsAsync(key, cancellation).ConfigureAwait(false))
-            {
-                continue;
-            }
-
             TState? value = state.IsEmpty ? null : TryRead(key, state);
             if (value is not null || state.IsEmpty)
             {

@@ -48,6 +48,13 @@ internal sealed record FeedHistory(FeedFounding? Founding, FeedAnchor[] Anchors)
         return this with { Anchors = [.. others.AsSpan(others.Length < MaxAnchors ? 0 : 1), anchor] };
     }
 
+    /// <summary>Takes the founding from a history that knows more, and the anchor of only one stream or entity.</summary>
+    public FeedHistory WithAnchorIn(FeedHistory full, ByteString subject)
+    {
+        FeedHistory founded = this with { Founding = full.Founding };
+        return Array.Find(full.Anchors, each => each.Subject == subject) is { } anchor ? founded.With(anchor) : founded;
+    }
+
     public override string ToString() =>
         IsUnknown ? "" : Mark + Base64Url.EncodeToString(new FeedEvidence { Founding = Founding, Anchors = { Anchors } }.ToByteArray());
 }

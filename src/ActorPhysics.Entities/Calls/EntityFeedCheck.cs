@@ -17,7 +17,7 @@ internal abstract class EntityFeedCheck(FeedSource source, ByteString tag) : Fee
     public static KeyRange RangeOf(HashPoint point) =>
         KeyRange.TryCreate(KeyPoint.At(point), KeyPoint.At(new HashPoint(unchecked(point.Value + 1)))) ?? KeyRange.All;
 
-    protected static ByteString SubjectOf(ByteString key)
+    public static ByteString SubjectOf(ByteString key)
     {
         Span<byte> hash = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(hash, HashPoint.Of(key.Span).Value);

@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
@@ -17,13 +18,18 @@ namespace ActorPhysics.Entities.Watches;
 /// </summary>
 /// <param name="watched">"type/", or one entity's key.</param>
 /// <param name="prefix">Null for one entity.</param>
-internal sealed class EntityWatch(EntityClient entities, ByteString watched, ByteString? prefix, string? token)
+internal sealed class EntityWatch(EntityClient entities, ByteString watched, ByteString? prefix, string? token, ReadGate gate)
 {
     private static readonly TimeSpan PauseWithoutNotifier = TimeSpan.FromMilliseconds(100);
 
     private readonly (FeedOffset? Offset, ByteString? ListedThrough) _start = Parse(token?.Split('~')[0]);
     private readonly FeedHistory _history = ParseHistory(token);
 
+    /// <exception cref="RefusedException">The caller may not read the one entity that it watches.</exception>
+    public ValueTask RequireAccessAsync(CancellationToken cancellation) =>
+        prefix is null ? gate.RequireAsync(watched, cancellation) : ValueTask.CompletedTask;
+
+    /// <summary>Leaves out the entities that a read filter hides, also from the tokens.</summary>
     public async IAsyncEnumerable<(ByteString Key, ByteString State, string Token)> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         (FeedOffset? offset, ByteString? listedThrough) = _start;
@@ -53,6 +59,11 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
             (List<EntityRow> rows, listedThrough) = await ListAsync(listedThrough, cancellation).ConfigureAwait(false);
             foreach (EntityRow row in rows.Where(row => row.ChangedAt <= positions.Find(each => each.Range.Contains(kind, row.Key.Span)).Position >> 64))
             {
+                if (!await MayShowAsync(row.Key, cancellation).ConfigureAwait(false))
+                {
+                    continue;
+                }
+
                 FeedAnchor anchor = ChangeFeedCheck.AnchorOf(row.Key, row.ChangedAt, map.Find(row.Key.Span).Group.Value);
                 history = row.ChangedAt == 0 ? history : history.With(anchor);
                 yield return (row.Key, row.State, $"{start}.{Base64Url.EncodeToString(row.Key.Span)}~{history}{cluster}");
@@ -67,10 +78,13 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
                 throw new EntityException(EntityFailure.Cliff, $"Changes of '{watched.ToStringUtf8()}' after this watch's position are no longer kept. Watch again without a token.");
             }
 
-            if (prefix is null || change.Stream.Span.StartsWith(prefix.Span))
+            bool isWatched = prefix is null || change.Stream.Span.StartsWith(prefix.Span);
+            if (isWatched && await MayShowAsync(change.Stream, cancellation).ConfigureAwait(false))
             {
+                // The reader's own history also has the anchors of entities that a read filter hides.
                 offset = reader.Offset;
-                yield return (change.Stream, change.Event.Data, $"{offset.Positions}~{offset.History}{cluster}");
+                history = history.WithAnchorIn(offset.History, EntityFeedCheck.SubjectOf(change.Stream));
+                yield return (change.Stream, change.Event.Data, $"{offset.Positions}~{history}{cluster}");
             }
         }
     }
@@ -91,6 +105,13 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
     }
 
     private static EntityException Malformed() => new(EntityFailure.InvalidRequest, "The token is not one of a watch.");
+
+    /// <exception cref="RefusedException">The caller may no longer read the one entity that it watches.</exception>
+    private async ValueTask<bool> MayShowAsync(ByteString key, CancellationToken cancellation)
+    {
+        await RequireAccessAsync(cancellation).ConfigureAwait(false);
+        return prefix is null || await gate.AllowsAsync(key, cancellation).ConfigureAwait(false);
+    }
 
     /// <summary>Makes a pass through the feed whenever the client's notifier has seen a change for this watch.</summary>
     private async IAsyncEnumerable<FeedEntry> FollowAsync(FeedReader reader, [EnumeratorCancellation] CancellationToken cancellation)

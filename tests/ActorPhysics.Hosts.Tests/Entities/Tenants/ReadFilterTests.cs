@@ -1,7 +1,10 @@
 using System.Buffers.Text;
 using System.Net;
 using System.Text;
+using ActorPhysics.Client.Streams;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Calls;
+using Google.Protobuf;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -77,6 +80,30 @@ public sealed class ReadFilterTests(Books books)
     }
 
     [Fact]
+    public async Task The_tokens_of_watches_and_events_name_only_entities_that_the_caller_may_read()
+    {
+        EntityStates<LedgerState> states = await FillAsync("standalone");
+        using IDisposable tenant = RequestValues.Set("tenant", Tenant);
+        await using var watch = states.WatchAllAsync(_group).GetAsyncEnumerator();
+        List<string> tokens = [];
+        while (tokens.Count < 15 && await watch.MoveNextAsync())
+        {
+            tokens.Add(watch.Current.Token);
+            if (tokens.Count % 5 == 0)
+            {
+                await FillAsync("standalone");
+            }
+        }
+
+        IAsyncEnumerable<EntityEvent<Booked>> events = books["standalone"].Events<Booked>("ledger").FollowAsync();
+        tokens.AddRange(await events.Where(each => OwnIds.Contains(each.Id)).Take(15).Select(each => each.Token).ToArrayAsync());
+
+        IEnumerable<string> hidden = from name in "ac" from number in Enumerable.Range(1, 5) select $"ledger/{_group}-{name}:{number}";
+        Assert.Empty(tokens.SelectMany(SubjectsIn).Intersect(hidden.Select(key => EntityFeedCheck.SubjectOf(ByteString.CopyFromUtf8(key)))));
+        Assert.All(tokens, token => Assert.NotEmpty(SubjectsIn(token)));
+    }
+
+    [Fact]
     public async Task Server_sent_events_are_refused_before_the_stream_begins()
     {
         EntityStates<LedgerState> states = books["standalone"].States<LedgerState>();
@@ -107,6 +134,14 @@ public sealed class ReadFilterTests(Books books)
         await Books.AsAsync($"tenant={Tenant}", () => books["standalone"].Get<Ledger>(OwnIds[0]).AskAsync(new Book(100)));
 
         await Assert.ThrowsAsync<RefusedException>(async () => await watch.MoveNextAsync());
+    }
+
+    /// <summary>An event's token begins with an offset. A watch's has the history as its second part.</summary>
+    private static HashSet<ByteString> SubjectsIn(string token)
+    {
+        string[] parts = token.Split('~');
+        FeedHistory? history = FeedHistory.TryParse(parts[1], out FeedHistory? ofWatch) ? ofWatch : FeedOffset.Parse(parts[0]).History;
+        return [.. history.Anchors.Select(anchor => anchor.Subject)];
     }
 
     private async Task<EntityStates<LedgerState>> FillAsync(string place)
