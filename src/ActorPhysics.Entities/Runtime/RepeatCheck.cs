@@ -1,7 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
-using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,15 +10,9 @@ namespace ActorPhysics.Entities.Runtime;
 /// Keeps an idempotency key from leading past the filters. A repeat with other request values than the first call gets the stored reply only if the
 /// filters admit it. Used on the shard's loop. See docs/design/tenants.md.
 /// </summary>
-internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply first) : ITimerTarget
+internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply first) : UnqueuedRun<CallReply>(shard, call, call.Call.Message)
 {
-    private readonly Flow _flow = new(shard.Runtime.Services.Flows, call.Call.Key);
-    private TimerHandle _timeout;
-    private bool _hasEnded;
-
-    private EntityRuntime Runtime => shard.Runtime;
-
-    private Message Message => call.Call.Message;
+    protected override CallReply TimedOut => Withheld("A filter did not return in time.");
 
     /// <summary>Notes the call's tenant and request values in a reply that is stored under its key.</summary>
     public static void Mark(EntityRuntime runtime, PendingCall call, CallReply reply)
@@ -34,17 +26,26 @@ internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply
     public static bool IsNeeded(EntityRuntime runtime, PendingCall call, CallReply first) =>
         IsGuarded(runtime, call, first) && ReceiptMarks.Read(first) != MarkOf(call);
 
-    public void Start()
+    protected override async Task<CallReply> RunAsync()
     {
-        _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
-        Runtime.RunHandlers(() => _ = RunAsync());
+        try
+        {
+            Flow.Start(FilterAsync);
+            await Flow.WaitAsync().ConfigureAwait(false);
+            return IsOfOtherTenant() ? Withheld("Another tenant has used it for this entity.") : first;
+        }
+        catch (RefusedException refusal)
+        {
+            return Withheld(refusal.Message);
+        }
+        catch (Exception fault)
+        {
+            Runtime.Log.Failure(Pending.Call.Key, Message, fault);
+            return Withheld("A filter has failed.");
+        }
     }
 
-    public void TimerFired(TimerHandle timer, ulong tag)
-    {
-        End(Withheld("A filter did not return in time."));
-        Runtime.Services.Flows.Blocked.Abandon(_flow, Message, HandlerRun.TimedOut());
-    }
+    protected override void Respond(CallReply answer) => Runtime.Replies.Respond(Pending, answer, isRecorded: true);
 
     private static bool IsGuarded(EntityRuntime runtime, PendingCall call, CallReply reply) =>
         runtime.Services.HasFilters && call.HasKey && call.Call.Repair is null && reply.Kind is ReplyKind.Done or ReplyKind.Refused;
@@ -61,62 +62,25 @@ internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply
     private static CallReply Withheld(string reason) =>
         Outcomes.ReplyOf(new EntityException(EntityFailure.KeyReused, $"The idempotency key is in use, and this caller cannot repeat it: {reason}"));
 
-    private async Task RunAsync()
-    {
-        CallReply reply;
-        try
-        {
-            _flow.Start(FilterAsync);
-            await _flow.WaitAsync().ConfigureAwait(false);
-            reply = IsOfOtherTenant() ? Withheld("Another tenant has used it for this entity.") : first;
-        }
-        catch (RefusedException refusal)
-        {
-            reply = Withheld(refusal.Message);
-        }
-        catch (Exception fault)
-        {
-            Runtime.Log.Failure(call.Call.Key, Message, fault);
-            reply = Withheld("A filter has failed.");
-        }
-
-        shard.Post(() => End(reply));
-    }
-
     private bool IsOfOtherTenant() =>
-        TenantIn(ReceiptMarks.Read(first)) is { Length: > 0 } owner && TenantIn(MarkOf(call)) is { Length: > 0 } caller && owner != caller;
+        TenantIn(ReceiptMarks.Read(first)) is { Length: > 0 } owner && TenantIn(MarkOf(Pending)) is { Length: > 0 } caller && owner != caller;
 
     private async ValueTask FilterAsync()
     {
-        EntityType type = Runtime.Types.Find(call.Call.Key.Span) ?? throw Runtime.Types.Unknown($"'{call.Call.Key.ToStringUtf8()}'");
-        if (Runtime.Services.Flows.Blocked.HoldsBack(call.Call.Key, Message))
-        {
-            throw HandlerRun.StillBlocked();
-        }
-
+        EntityType type = Admit();
         using RequestValues.Scope values = Message.Context.Enter();
         object request = type.HandlerNamed(Message.Name).Decode(Message);
-        var invocation = new EntityInvocation(type.Name, type.IdOf(call.Call.Key), request, IsFromClient: true) { IsRepeat = true };
+        var invocation = new EntityInvocation(type.Name, type.IdOf(Pending.Call.Key), request, IsFromClient: true) { IsRepeat = true };
         AsyncServiceScope scope = Runtime.Services.CreateAsyncScope();
         await using (scope.ConfigureAwait(true))
         {
             IEntityFilter[] filters;
-            using (_flow.Detach())
+            using (Flow.Detach())
             {
                 filters = [.. scope.ServiceProvider.GetServices<IEntityFilter>()];
             }
 
             await new FilterChain(filters, invocation, static () => ValueTask.CompletedTask).RunAsync().ConfigureAwait(true);
-        }
-    }
-
-    private void End(CallReply reply)
-    {
-        if (!_hasEnded)
-        {
-            _hasEnded = true;
-            shard.Loop.CancelTimer(_timeout);
-            Runtime.Replies.Respond(call, reply, isRecorded: true);
         }
     }
 }

@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
@@ -12,39 +11,17 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>
-/// Runs one handler for the transaction of a client that has no entity code, on the state that the client has sent. It stores nothing, so it needs
-/// no activation, and may be repeated. Used on the shard's loop.
-/// </summary>
-internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineVersion) : ITimerTarget
+/// <summary>Runs one handler for the transaction of a client that has no entity code, on the state that the client has sent.</summary>
+internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineVersion)
+    : UnqueuedRun<PeerAnswer>(shard, call, call.Call.Trial.Message)
 {
-    private readonly Flow _flow = new(shard.Runtime.Services.Flows, call.Call.Key);
-    private TimerHandle _timeout;
-    private bool _hasEnded;
+    protected override PeerAnswer TimedOut => FailureOf(HandlerRun.TimedOut());
 
-    private EntityRuntime Runtime => shard.Runtime;
+    private ByteString Key => Pending.Call.Key;
 
-    private ByteString Key => call.Call.Key;
+    private Trial Trial => Pending.Call.Trial;
 
-    private Trial Trial => call.Call.Trial;
-
-    public void Start()
-    {
-        _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
-        Runtime.RunHandlers(() => _ = RunAsync());
-    }
-
-    public void TimerFired(TimerHandle timer, ulong tag)
-    {
-        End(FailureOf(HandlerRun.TimedOut()));
-        Runtime.Services.Flows.Blocked.Abandon(_flow, Trial.Message, HandlerRun.TimedOut());
-    }
-
-    private static PeerAnswer AnswerOf(TrialResult result) => new(ResponseOutcome.Ok, EntityRequests.Encode(result), "");
-
-    private static PeerAnswer FailureOf(Exception fault) => AnswerOf(new TrialResult { Outcome = new Outcome { Reply = Outcomes.ReplyOf(fault) } });
-
-    private async Task RunAsync()
+    protected override async Task<PeerAnswer> RunAsync()
     {
         EntityItems items = EntityItems.Of(Trial.Collections, Trial.Version, read => EntityCopy.ReadItemsAsync(Runtime.Caller, Key, read));
         PeerAnswer answer;
@@ -59,26 +36,26 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         }
 
         // Whatever the handler has made of it, the transaction fails as for any other read.
-        answer = items.ReadFault switch
+        return items.ReadFault switch
         {
             null => answer,
             EntityException changed => FailureOf(changed),
             { } unanswered => PeerAnswer.Failed(ResponseOutcome.Unavailable, unanswered.Message),
         };
-        shard.Post(() => End(answer));
     }
+
+    protected override void Respond(PeerAnswer answer) => Runtime.Replies.Respond(Pending, answer);
+
+    private static PeerAnswer AnswerOf(TrialResult result) => new(ResponseOutcome.Ok, EntityRequests.Encode(result), "");
+
+    private static PeerAnswer FailureOf(Exception fault) => AnswerOf(new TrialResult { Outcome = new Outcome { Reply = Outcomes.ReplyOf(fault) } });
 
     private async Task<PeerAnswer> HandleAsync(EntityItems items)
     {
-        EntityType type = Runtime.Types.Find(Key.Span) ?? throw Runtime.Types.Unknown($"'{Key.ToStringUtf8()}'");
-        if (Runtime.Services.Flows.Blocked.HoldsBack(Key, Trial.Message))
-        {
-            throw HandlerRun.StillBlocked();
-        }
-
+        EntityType type = Admit();
         var before = new StoredState(Trial.State, Items: items);
         ValueTask<(Outcome, StoredState)> RunHandlerAsync() =>
-            type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = _flow });
+            type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = Flow });
         (Outcome outcome, StoredState after) = await (
             Runtime.Caller.Meter?.MeasureAsync(Key, Trial.Message, Runtime.Caller.Clock, RunHandlerAsync) ?? RunHandlerAsync()).ConfigureAwait(false);
         var result = new TrialResult
@@ -96,16 +73,6 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         catch (RequestException unanswered)
         {
             return PeerAnswer.Failed(ResponseOutcome.Unavailable, unanswered.Message);
-        }
-    }
-
-    private void End(PeerAnswer answer)
-    {
-        if (!_hasEnded)
-        {
-            _hasEnded = true;
-            shard.Loop.CancelTimer(_timeout);
-            Runtime.Replies.Respond(call, answer);
         }
     }
 }
