@@ -71,10 +71,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         }
         finally
         {
-            if (traffic.HasMisleadingRejection)
-            {
-                history.NoteMisledDeliverer();
-            }
+            traffic.AddTo(history, delivery.IsUnderFirstLeader);
         }
 
         return history.HasMisledDeliverer && result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false }

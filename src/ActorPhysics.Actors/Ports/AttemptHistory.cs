@@ -6,6 +6,10 @@ namespace ActorPhysics.Actors.Ports;
 /// </summary>
 internal sealed class AttemptHistory
 {
+    private const int MaxOpenRequests = 32;
+
+    // By resource: whether the request was accepted. Otherwise its outcome is unknown.
+    private readonly Dictionary<string, bool> _openRequests = new(StringComparer.Ordinal);
     private int _unsettled;
     private volatile bool _wasAccepted;
     private volatile bool _hasChangedEntities;
@@ -44,6 +48,32 @@ internal sealed class AttemptHistory
     {
         _hasMisledDeliverer = true;
         NoteUnknownSend();
+    }
+
+    /// <summary>The application's own code has sent an HTTP request that was, or may have been, carried out.</summary>
+    public void NoteOpenRequest(string resource, bool wasAccepted)
+    {
+        lock (_openRequests)
+        {
+            if (_openRequests.TryGetValue(resource, out bool earlier) || _openRequests.Count < MaxOpenRequests)
+            {
+                _openRequests[resource] = earlier || wasAccepted;
+            }
+        }
+    }
+
+    /// <summary>False if the outcome of an earlier request for the resource is unknown, and null if none can have been carried out.</summary>
+    public bool? WasRequestAccepted(string resource)
+    {
+        lock (_openRequests)
+        {
+            if (_openRequests.TryGetValue(resource, out bool wasAccepted))
+            {
+                return wasAccepted;
+            }
+
+            return _openRequests.Count < MaxOpenRequests ? null : false;
+        }
     }
 
     public void NoteKey(string key)

@@ -16,18 +16,45 @@ internal sealed class HttpExchange(string? scheme, string? path)
 {
     private readonly Lock _lock = new();
     private readonly List<int> _statuses = [];
+    private readonly StrayTraffic _strayAtStart = StrayTraffic.SoFar;
+    private StrayTraffic? _strayMeanwhile;
     private int _sends;
     private int _proxyConnections;
     private bool _wasRepeated;
+    private bool _hasReachedPool;
     private int? _returnedStatus;
 
     public string? Path => path;
 
+    /// <summary>Identifies the request across attempts, whose queries may differ by a time or a signature.</summary>
+    public string Resource => path?.Split('?')[0] ?? "";
+
+    /// <summary>A worker that was started for this request may stay in its flow, and send later requests from there.</summary>
+    public bool HasReturned
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _strayMeanwhile is not null;
+            }
+        }
+    }
+
     public bool WasSent => Volatile.Read(ref _sends) > 0;
 
     /// <summary>A 402 comes from behind the service's lookup of the key, so it speaks for the copies of unknown outcome too.</summary>
-    public bool IsMisleadingRejection => (FindHiddenSends(), _returnedStatus)
+    public bool IsMisleadingAfter(HiddenSends earlier) => (earlier, _returnedStatus)
         is (HiddenSends.Accepted, >= 400 and < 500) or (HiddenSends.Unknown, >= 400 and < 500 and not 402);
+
+    /// <summary>The request has waited for a connection within its own flow, with or without success.</summary>
+    public void OnLeftQueue()
+    {
+        lock (_lock)
+        {
+            _hasReachedPool = true;
+        }
+    }
 
     public void OnSent()
     {
@@ -60,6 +87,7 @@ internal sealed class HttpExchange(string? scheme, string? path)
         lock (_lock)
         {
             _returnedStatus = status;
+            _strayMeanwhile = StrayTraffic.SoFar.Since(_strayAtStart);
         }
     }
 
@@ -87,7 +115,8 @@ internal sealed class HttpExchange(string? scheme, string? path)
             if (_sends == 0)
             {
                 // A response without a connection comes from another primary handler, such as a test's, whose sends cannot be seen.
-                return _wasRepeated && _returnedStatus is not null ? HiddenSends.Unknown : HiddenSends.NotCarriedOut;
+                bool mayHaveCopies = (_wasRepeated && _returnedStatus is not null) || MayHaveStrayCopies();
+                return mayHaveCopies ? HiddenSends.Unknown : HiddenSends.NotCarriedOut;
             }
 
             List<int> hidden = HiddenStatuses();
@@ -100,8 +129,27 @@ internal sealed class HttpExchange(string? scheme, string? path)
         }
     }
 
+    /// <summary>What a later attempt must make of all copies, the one whose response the client returned among them.</summary>
+    public HiddenSends FindAllSends()
+    {
+        lock (_lock)
+        {
+            HiddenSends hidden = FindHiddenSends();
+            if (hidden == HiddenSends.Accepted || (_returnedStatus is { } status && HttpAnswers.Accepts(status)))
+            {
+                return HiddenSends.Accepted;
+            }
+
+            return _returnedStatus is { } returned && !IsNotCarriedOut(returned) ? HiddenSends.Unknown : hidden;
+        }
+    }
+
     private static bool IsNotCarriedOut(int status) =>
         status is 301 or 307 or 308 || HttpAnswers.TurnsAway(status) || (!EffectStatus.IsRetryable(status) && status != 410);
+
+    /// <summary>A rejection accounts for one send. An exception accounts for none.</summary>
+    private bool MayHaveStrayCopies() =>
+        !_hasReachedPool && (_returnedStatus, _strayMeanwhile) is (null, { Sends: > 0 }) or (not null, { Sends: > 1, Rejections: > 0 });
 
     private List<int> HiddenStatuses()
     {

@@ -40,6 +40,15 @@ internal sealed class HttpTelemetryListener : EventListener
             case "ConnectionEstablished":
                 exchange?.OnConnected(Field(eventData, "scheme") as string);
                 break;
+            case "RequestLeftQueue":
+                exchange?.OnLeftQueue();
+                break;
+            case "RequestHeadersStart" when IsStray(exchange):
+                StrayTraffic.OnSent();
+                break;
+            case "ResponseHeadersStop" when IsStray(exchange):
+                StrayTraffic.OnAnswered(StatusOf(eventData) ?? 0);
+                break;
             case "RequestHeadersStart":
                 exchange?.OnSent();
                 break;
@@ -51,6 +60,8 @@ internal sealed class HttpTelemetryListener : EventListener
                 break;
         }
     }
+
+    private static bool IsStray(HttpExchange? exchange) => exchange is null or { HasReturned: true };
 
     private static int? StatusOf(EventWrittenEventArgs written) => Field(written, "statusCode") is int status and > 0 ? status : null;
 

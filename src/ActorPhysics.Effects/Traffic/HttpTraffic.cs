@@ -1,3 +1,5 @@
+using ActorPhysics.Actors.Ports;
+
 namespace ActorPhysics.Effects.Traffic;
 
 /// <summary>
@@ -17,9 +19,6 @@ internal sealed class HttpTraffic : IDisposable
 
     /// <summary>The request that the running code is sending; null if nobody watches it.</summary>
     public static HttpExchange? CurrentExchange => Current.Value.Exchange;
-
-    /// <summary>Whether the application saw a request rejected, although an earlier copy of that request may have been carried out.</summary>
-    public bool HasMisleadingRejection => Array.Exists(Exchanges, exchange => exchange.IsMisleadingRejection);
 
     private HttpExchange[] Exchanges
     {
@@ -45,7 +44,7 @@ internal sealed class HttpTraffic : IDisposable
     public static void OnRequestStarted(string? scheme, string? path)
     {
         (HttpTraffic? traffic, HttpExchange? outer) = Current.Value;
-        bool isForwarded = outer is not null && outer.Path == path;
+        bool isForwarded = outer is { HasReturned: false } && outer.Path == path;
         if (traffic is null || isForwarded)
         {
             return;
@@ -60,6 +59,35 @@ internal sealed class HttpTraffic : IDisposable
                 traffic._exchanges.Add(exchange);
             }
         }
+    }
+
+    /// <summary>
+    /// For a watch around the application's own code. Notes whether that code saw a request rejected, although an earlier copy of the request
+    /// may have been carried out, in this attempt or another.
+    /// </summary>
+    /// <param name="knowsAllAttempts">False if the history lacks attempts, such as those of an earlier leader.</param>
+    public void AddTo(AttemptHistory history, bool knowsAllAttempts)
+    {
+        HttpExchange[] exchanges = Exchanges;
+        if (exchanges.Any(exchange => exchange.IsMisleadingAfter(exchange.FindHiddenSends()) || exchange.IsMisleadingAfter(EarlierSends(exchange))))
+        {
+            history.NoteMisledDeliverer();
+        }
+
+        foreach (HttpExchange exchange in exchanges)
+        {
+            if (exchange.FindAllSends() is var sends and not HiddenSends.NotCarriedOut)
+            {
+                history.NoteOpenRequest(exchange.Resource, wasAccepted: sends == HiddenSends.Accepted);
+            }
+        }
+
+        HiddenSends EarlierSends(HttpExchange exchange) => history.WasRequestAccepted(exchange.Resource) switch
+        {
+            true => HiddenSends.Accepted,
+            null when knowsAllAttempts => HiddenSends.NotCarriedOut,
+            _ => HiddenSends.Unknown,
+        };
     }
 
     /// <summary>For a watch around a single request. Any others were made by its handlers, for example to fetch a token.</summary>

@@ -115,6 +115,41 @@ public sealed class HiddenRetryTests(CallingNode node) : IClassFixture<CallingNo
     }
 
     [Theory]
+    [InlineData("504-400", "in doubt")]
+    [InlineData("close-400", "in doubt")]
+    [InlineData("200-402", "in doubt")]
+    [InlineData("504-402", "refused")]
+    [InlineData("429-400", "refused")]
+    public async Task A_function_cannot_refuse_for_the_request_of_an_earlier_attempt(string script, string expected)
+    {
+        HttpClient client = ClientWith(_ => { });
+        (string heard, _) = await node.CallAsync(script, effects => effects.AddService<Order, string>(CallingNode.Destination, ChargeAsync));
+
+        Assert.Equal(expected, heard);
+
+        async Task<string> ChargeAsync(Order order, string key, CancellationToken cancellation)
+        {
+            await client.GetStringAsync("token/200", cancellation);
+            using HttpResponseMessage response = await client.PostAsync($"{order.Id}/{order.Script}", new StringContent(""), cancellation);
+            throw (int)response.StatusCode is 400 or 402 ? new RefusedException("Declined.") : new IOException("No receipt was stored.");
+        }
+    }
+
+    [Fact]
+    public Task Retries_from_a_background_worker_leave_a_refusal_in_doubt() => ExpectAsync("in doubt 400", "504-400", ClientWith(http =>
+        AddHandler(http, (request, send) =>
+        {
+            using (ExecutionContext.SuppressFlow())
+            {
+                return Task.Run(async () =>
+                {
+                    (await send(await CopyAsync(request))).Dispose();
+                    return await send(await CopyAsync(request));
+                });
+            }
+        })));
+
+    [Theory]
     [InlineData("400", "refused 400")]
     [InlineData("504-400", "in doubt 400")]
     public async Task Copies_are_counted_over_http_2_and_the_tunnel_of_a_proxy_is_none(string script, string heard)
