@@ -43,6 +43,10 @@ public sealed class MeaningTests
                 for (int i = 0; i < size; i++) { Key = Tags[i]; }
             }
             """,
+        ["table that others only read"] = $$"""
+            {{Unrelated}} {{Key}} static readonly Dictionary<string, string> Names = new() { ["a"] = "b" };
+            {{Callback}} => Key = Names.GetValueOrDefault(Key, Key); public static bool Knows(string name) => Names.ContainsKey(name);
+            """,
         ["getter"] = $"{Unrelated} string _text = \"\"; [Indexed] public string Key {{ get {{ return _text.Trim(); }} set {{ _text = value; }} }}",
         ["converter"] = $"{Unrelated} [JsonConverter(typeof(Own))] {Key} {Converter("Trim")}",
         ["setter of an old member"] = $"{Key} public int Count {{ get; set; }} «¦public int Old {{ set => Count = value; }}»",
@@ -94,6 +98,32 @@ public sealed class MeaningTests
                 public override JsonConverter CreateConverter(Type t, JsonSerializerOptions o) => (Own)Activator.CreateInstance(typeof(Own));
             }
             """,
+        ["static abstract member"] = $$"""
+            {{Key}} {{Callback}} => Key = Of<Own>(); static string Of<T>() where T : IRule => T.Text();
+            public interface IRule { static abstract string Text(); } struct Own : IRule { public static string Text() => «"a"¦"b"»; }
+            """,
+        ["constraint of .NET"] = $$"""
+            {{Key}} {{Callback}} => Key = Of<Own>(); static string Of<T>() where T : ICloneable, new() => (string)new T().Clone();
+            class Own : ICloneable { public object Clone() => «"a"¦"b"»; }
+            """,
+        ["new of a type parameter"] = $$"""
+            {{Key}} {{Callback}} => Key = New<Own>().Text; static T New<T>() where T : new() => new T();
+            class Own { public string Text = «"a"¦"b"»; }
+            """,
+        ["attribute of an enum"] = $$"""
+            {{Key}} public enum Kind { [System.ComponentModel.Description(«"a"¦"b"»)] A }
+            {{Callback}} => Key = ((System.ComponentModel.DescriptionAttribute)typeof(Kind).GetField("A").GetCustomAttributes(false)[0]).Description;
+            """,
+        ["serialized type"] = $$"""
+            {{Key}} {{Callback}} => Key = JsonSerializer.Serialize(new Outer());
+            class Outer { public Inner Of { get; } = new(); } class Inner { «¦[JsonPropertyName("x")]» public int Size { get; set; } }
+            """,
+        ["discriminator"] = $$"""
+            {{Key}} public Part Of { get; set; } {{Callback}} => Key = Of.Text();
+            [JsonDerivedType(typeof(One), «"a"¦"b"»), JsonDerivedType(typeof(Two), «"b"¦"a"»)]
+            public abstract class Part { public abstract string Text(); }
+            public class One : Part { public override string Text() => "1"; } public class Two : Part { public override string Text() => "2"; }
+            """,
         ["argument of an attribute"] = $$"""
             [Cut(«3¦4»)] {{Key}} {{Converter("Trim")}}
             class Cut(int size) : JsonConverterAttribute { public override JsonConverter CreateConverter(Type type) => new Own { Size = size }; }
@@ -123,6 +153,26 @@ public sealed class MeaningTests
     public void An_edit_that_may_change_the_value_outdates_its_index(string name) => Assert.All(
         [Debug, Release], build => Assert.False(StampOf(TypeOf(build, "Before", name)).Fits(TypeOf(build, "After", name).Indexes[0].Meaning)));
 
+    [Theory]
+    [InlineData("static readonly Dictionary<string, string> Names = [];", "Names.Add(name, name)")]
+    [InlineData("static Dictionary<string, string> Names;", "Names = new() { [name] = name }")]
+    public void Every_build_outdates_an_index_whose_table_other_code_fills(string table, string filling)
+    {
+        string body = $$"""
+            {{Key}} {{table}} {{Callback}} => Key = Names[Key];
+            public static void Register(string name) => {{filling}};
+            public static void Start() => Register(«"a"¦"b"»);
+            """;
+
+        Assert.False(StampOf(Build(isAfter: false)).Fits(Build(isAfter: true).Indexes[0].Meaning));
+
+        EntityType Build(bool isAfter)
+        {
+            Assembly build = Generated.StateCase.Compile([SourceOf(body, number: 0, isAfter)], OptimizationLevel.Release);
+            return new EntityType(types: null!, "state", build.GetExportedTypes()[0]);
+        }
+    }
+
     /// <summary>The stamps are those that release 0.4.0 wrote for these classes.</summary>
     [Theory]
     [InlineData("setter of an old member", "E62E0BB3", true)]
@@ -136,6 +186,17 @@ public sealed class MeaningTests
 
         Assert.Contains(stamp, Convert.ToHexString(StampOf(type).Stamp.Span), StringComparison.Ordinal);
         Assert.Equal(isTrusted, Trusts(type, new StampRow { Stamp = ByteString.CopyFrom(Convert.FromHexString(stamp)) }));
+    }
+
+    [Fact]
+    public void A_state_of_the_earlier_release_that_may_hold_nan_is_swept_and_its_rows_serve()
+    {
+        var type = new EntityType(types: null!, "state", typeof(Scored));
+        var stamp = new StampRow { Stamp = ByteString.CopyFrom(Meanings.StampOf(type.OrderedIndexes[0].Members[0].Meaning.Hashes[0])) };
+
+        Assert.False(type.Schema.Meanings.All(stamp.Fits));
+        Assert.True(type.OrderedIndexes[0].Trusts(stamp));
+        Assert.True(type.Schema.Meanings.All(StampOf(type).Fits));
     }
 
     [Fact]
@@ -171,4 +232,10 @@ public sealed class MeaningTests
 
     private static Assembly Compile(OptimizationLevel level) => Generated.StateCase.Compile(
         Cases.SelectMany((each, i) => new[] { SourceOf(each.Value, i, isAfter: false), SourceOf(each.Value, i, isAfter: true) }), level);
+
+    [OrderedIndex(nameof(Score))]
+    public sealed class Scored
+    {
+        public double? Score { get; set; }
+    }
 }

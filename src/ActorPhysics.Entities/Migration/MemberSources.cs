@@ -12,6 +12,8 @@ namespace ActorPhysics.Entities.Migration;
 /// </summary>
 internal sealed class MemberSources
 {
+    private const int MaxReflectedTypes = 100;
+
     private readonly StoredObject[] _classes;
     private readonly HashSet<MethodBase> _roots = [];
     private readonly HashSet<FieldInfo> _fields = [];
@@ -39,8 +41,15 @@ internal sealed class MemberSources
             DescribeSourcesIn(owner, member);
         }
 
+        _roots.UnionWith(ReflectedBy(Reach(_roots)).SelectMany(type => type.GetProperties()).Select(each => each.GetMethod).OfType<MethodInfo>());
         ReachedCode code = Reach(_roots);
         _inputs.UnionWith(code.Types.Where(type => type.IsEnum && type != value).Select(DescribeEnum));
+        _inputs.UnionWith(ReflectedBy(code).SelectMany(DescribeMetadata));
+        _inputs.UnionWith(code.Types.SelectMany(type => type.CustomAttributes)
+            .Where(attribute => attribute.AttributeType == typeof(JsonDerivedTypeAttribute)).Select(Describe));
+
+        // What such a writer stores may come from anywhere in its build.
+        _inputs.UnionWith(code.OutsideWriters.Select(assembly => assembly.ManifestModule.ModuleVersionId.ToString()));
         Text = _roots.Count == 0 ? "" : string.Join(' ', [code.Text, CodeStep.NameOf(member.Member.Type), .. _members, .. _inputs]);
     }
 
@@ -71,6 +80,19 @@ internal sealed class MemberSources
         each => FormattableString.Invariant(
             $" {each.GetRawConstantValue()}={each.Name}={each.GetCustomAttribute<JsonStringEnumMemberNameAttribute>()?.Name}")));
 
+    /// <summary>The compiler's own attributes differ between Debug and Release.</summary>
+    private static IEnumerable<string> DescribeMetadata(Type type) =>
+        from member in (MemberInfo[])[type, .. type.GetProperties(), .. type.GetFields()]
+        let attributes = member.CustomAttributes
+            .Where(each => each.AttributeType.Namespace is not ("System.Runtime.CompilerServices" or "System.Diagnostics"))
+        select string.Join(' ', attributes.Select(Describe).Prepend(CodeStep.NameOf(member)));
+
+    private static string Describe(CustomAttributeData attribute)
+    {
+        IEnumerable<string> named = attribute.NamedArguments.Select(each => $"{each.MemberName}={DescribeArgument(each.TypedValue)}");
+        return string.Join(',', attribute.ConstructorArguments.Select(DescribeArgument).Concat(named).Prepend(attribute.AttributeType.Name));
+    }
+
     private static string DescribeArgument(CustomAttributeTypedArgument argument) => argument.Value switch
     {
         Type type => CodeStep.NameOf(type),
@@ -79,6 +101,18 @@ internal sealed class MemberSources
     };
 
     private ReachedCode Reach(IEnumerable<MethodBase> roots) => new(roots, _classes[0].Shape.Type.Assembly, IsUnread);
+
+    /// <summary>The types whose metadata the code may read. The state's own members are described one by one.</summary>
+    private List<Type> ReflectedBy(ReachedCode code)
+    {
+        List<Type> types = code.ReadsMetadata ? [.. code.Types.Except(_classes.Select(each => each.Shape.Type))] : [];
+        for (int i = 0; i < Math.Min(types.Count, MaxReflectedTypes); i++)
+        {
+            types.AddRange([.. types[i].GetProperties().SelectMany(each => ReachedCode.OwnTypesIn(each.PropertyType)).Except(types)]);
+        }
+
+        return types;
+    }
 
     private bool IsUnread(FieldInfo field) => _classes.Any(each => IsIn(each.Shape, field)) && !_fields.Any(field.HasSameMetadataDefinitionAs);
 
@@ -163,8 +197,7 @@ internal sealed class MemberSources
         _inputs.UnionWith(
             from attribute in declarations.SelectMany(each => each.CustomAttributes)
             where attribute.AttributeType.IsSubclassOf(typeof(JsonConverterAttribute))
-            let named = attribute.NamedArguments.Select(each => $"{each.MemberName}={DescribeArgument(each.TypedValue)}")
-            select string.Join(',', attribute.ConstructorArguments.Select(DescribeArgument).Concat(named).Prepend(property.Name)));
+            select $"{property.Name} {Describe(attribute)}");
         return string.Join(',', converters.Select(CodeStep.NameOf));
     }
 }

@@ -12,6 +12,7 @@ namespace ActorPhysics.Entities.Migration;
 internal sealed class ReachedCode
 {
     private const int MaxMethods = 500;
+    private const BindingFlags Statics = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     // .NET calls these on the objects that it is given.
     private static readonly string[] CalledByLibrary = ["ToString", "Equals", "CompareTo", "GetEnumerator"];
@@ -48,6 +49,24 @@ internal sealed class ReachedCode
     /// <summary>Whether it may read members that its instructions do not name.</summary>
     public bool UsesReflection => Steps.Any(step => step.Member is MethodInfo called
         && (called.DeclaringType == typeof(JsonSerializer) || (called.Name == "GetValue" && TypeShape.IsBaseLibrary(called.DeclaringType!))));
+
+    /// <summary>Whether its results may depend on the attributes and names of the types that it handles.</summary>
+    public bool ReadsMetadata => Steps.Any(step => step.Member is MethodInfo called && TypeShape.IsBaseLibrary(called.DeclaringType!)
+        && (called.DeclaringType == typeof(JsonSerializer) || called.Name.StartsWith("GetCustomAttribute", StringComparison.Ordinal)));
+
+    /// <summary>The assemblies in which other code fills or replaces a static field that this code reads.</summary>
+    public IEnumerable<Assembly> OutsideWriters
+    {
+        get
+        {
+            FieldInfo[] statics =
+            [
+                .. Steps.Where(step => step.Name is "ldsfld" or "ldsflda").Select(step => (FieldInfo)step.Member!).Where(StaticWriters.MayChange),
+            ];
+            return statics is [] ? [] : statics.Select(each => each.DeclaringType!.Assembly).Append(_home).Distinct()
+                .Where(assembly => StaticWriters.In(assembly, statics).Any(writer => !_methods.Keys.Any(writer.HasSameMetadataDefinitionAs)));
+        }
+    }
 
     /// <summary>Whether it may change members that its instructions do not name.</summary>
     public bool CallsUnknownCode => _methods.Any(each => each.Value is null or [])
@@ -108,6 +127,26 @@ internal sealed class ReachedCode
         _ => [],
     };
 
+    /// <summary>Generic code is read once, so its calls on a type parameter name no type. Its constraints say what it may call.</summary>
+    private static IEnumerable<MethodBase> CodeOfTypeArguments(MethodBase called)
+    {
+        Type[] arguments = [.. called.DeclaringType?.GenericTypeArguments ?? [], .. called.IsGenericMethod ? called.GetGenericArguments() : []];
+        Type[] parameters =
+        [
+            .. called.DeclaringType is { IsConstructedGenericType: true } owner ? owner.GetGenericTypeDefinition().GetGenericArguments() : [],
+            .. called is MethodInfo { IsGenericMethod: true } generic ? generic.GetGenericMethodDefinition().GetGenericArguments() : [],
+        ];
+        return arguments.Zip(parameters)
+            .Where(each => OwnTypesIn(each.First).Contains(each.First))
+            .SelectMany(each => MethodsOf(each.First).Concat(each.First.GetMethods(Statics)).Where(method => IsAllowedBy(each.Second, method)));
+
+        bool IsAllowedBy(Type parameter, MethodBase method) => method is ConstructorInfo { IsStatic: false }
+            ? method.GetParameters() is [] && (called.DeclaringType == typeof(Activator)
+                || parameter.GenericParameterAttributes.HasFlag(GenericParameterAttributes.DefaultConstructorConstraint))
+            : parameter.GetGenericParameterConstraints().SelectMany(each => each.GetInterfaces().Append(each))
+                .Any(constraint => constraint.GetMethods().Any(each => each.IsVirtual && each.Name == ShortNameOf(method)));
+    }
+
     private void Read(MethodBase method)
     {
         CodeStep[] steps = method is ConstructorInfo { IsStatic: false } ? StepsOfConstructor(method) : CodeStep.AllOf(method);
@@ -120,6 +159,7 @@ internal sealed class ReachedCode
         }
 
         Add(steps.Where(step => step.Name != "call").Select(step => step.Member).OfType<MethodInfo>().Distinct().SelectMany(OverridesOf));
+        Add(steps.Select(step => step.Member).OfType<MethodBase>().SelectMany(CodeOfTypeArguments));
         _methods[method] = steps;
     }
 

@@ -3,7 +3,9 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -33,6 +35,12 @@ internal static class UniqueValues
                   select new GainedValue(QueryPlan.OfValuesIn(index, later), value)];
 
     public static bool Has(string index, ByteString state, ReadOnlySpan<byte> value) => value.SequenceEqual(ValueIn(index, state));
+
+    /// <summary>Whether the state may have a value that its JSON does not show, because its code rebuilds a member of the index.</summary>
+    public static bool MayHide(string index, ByteString state) =>
+        !state.IsEmpty
+        && new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(state.Span)) }.Has(Meanings.LeftOutMark)
+        && SortKeys.MembersOf(index).Any(member => UnkeyedValues.MemberIn(state, member.Member) is null);
 
     /// <exception cref="RequestException">A shard did not answer.</exception>
     public static async Task<UniqueClaim[]> ClaimAsync(

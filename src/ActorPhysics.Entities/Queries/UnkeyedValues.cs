@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;
@@ -15,6 +16,11 @@ internal static class UnkeyedValues
 {
     /// <summary>In the stamp of a state that has such a value in a member that can also be null.</summary>
     public static readonly uint Mark = Meanings.HashOf("unkeyed value");
+
+    /// <summary>States of release 0.4.0 lack this meaning, so the sweep sets their marks. Their rows serve meanwhile.</summary>
+    public static Meaning AreMarked => Meanings.Of("unkeyed values are marked");
+
+    public static bool MayBeIn(OrderedIndex[] indexes) => indexes.SelectMany(index => index.Members).Any(member => member.SharesKeyOfNull);
 
     public static bool Includes(object? value) => value is double.NaN || (value is string && ScalarConverters.NeedsExtension(value));
 

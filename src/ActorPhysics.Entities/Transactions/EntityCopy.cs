@@ -35,6 +35,9 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>The last transaction of the round in which the entity has recorded events, or 0.</summary>
     public ulong LastRecorder { get; set; }
 
+    /// <summary>The last value that the entity has taken in each unique index, by the index's stored name. Null if it has taken none.</summary>
+    public Dictionary<string, ByteString>? Claimed { get; set; }
+
     public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
     {
         bool saysRunsOnNodes = caller.SaysRunsOnNodes;

@@ -25,17 +25,34 @@ internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary
             EntityCopy copy = Read(new EntityRow { Key = claim.Lock, Version = claim.LockVersion }, taker);
             copy.State = new StoredState(taker.Key);
             copy.Add(UniqueValues.ChangeOfLock());
+            (taker.Claimed ??= new(StringComparer.Ordinal))[claim.Index] = claim.Value;
         }
     }
 
     private static bool HasChangedState(EntityCopy copy) => copy.Row is not null && copy.State.Bytes != copy.Row.State;
+
+    /// <summary>If the JSON leaves an indexed member out, the value is the one that the entity claimed last, or else its stored one.</summary>
+    private static bool Holds(EntityCopy copy, UniqueClaim claim)
+    {
+        if (UniqueValues.Has(claim.Index, copy.State.Bytes, claim.Value.Span))
+        {
+            return true;
+        }
+
+        if (!UniqueValues.MayHide(claim.Index, copy.State.Bytes))
+        {
+            return false;
+        }
+
+        return copy.Claimed?.GetValueOrDefault(claim.Index) is { } last ? last == claim.Value : claim.Holders.Any(holder => holder.Key == copy.Key);
+    }
 
     private void RequireFree(EntityCopy taker, UniqueClaim claim)
     {
         foreach (EntityCopy other in copies.Values)
         {
             bool isRival = other != taker && EntityRequests.TypeOf(other.Key.Span).SequenceEqual(EntityRequests.TypeOf(taker.Key.Span));
-            if (isRival && HasChangedState(other) && UniqueValues.Has(claim.Index, other.State.Bytes, claim.Value.Span))
+            if (isRival && HasChangedState(other) && Holds(other, claim))
             {
                 throw new RefusedException(claim.Refusal);
             }

@@ -48,6 +48,7 @@ internal sealed class EntityType
         _hasSteps = steps.Length > 0;
         StateIndex[] indexed = [.. Indexes, .. OrderedIndexes.SelectMany(index => index.Members)];
         IEnumerable<Meaning> ofIndexes = indexed.SelectMany(member => new[] { member.Meaning, member.Spellings }).OfType<Meaning>().Distinct();
+        ofIndexes = UnkeyedValues.MayBeIn(OrderedIndexes) ? ofIndexes.Append(UnkeyedValues.AreMarked) : ofIndexes;
         Meaning[] meanings = [.. ofIndexes, .. _hasSteps ? [Meanings.Of(string.Join(',', steps))] : (Meaning[])[]];
         Schema = new TypeSchema { Name = name, Meanings = { meanings.OrderBy(meaning => meaning.Hashes[0]) } };
         uint[] legacy = [.. indexed.Select(member => member.LegacyHash).OfType<uint>().Distinct().Order()];

@@ -119,6 +119,27 @@ public sealed class ChangedIndexTests
         await HostCluster.UntilAsync(async () => await entities.States<Summed>().CountOutdatedAsync() == 0);
     }
 
+    [Fact]
+    public async Task A_rebuilt_member_stays_unique_within_a_transaction()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Holder<Summed>>("job"));
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1);
+        await PutAsync(entities, "a", Summed.Of(1, 2));
+
+        await Assert.ThrowsAsync<RefusedException>(() => PutBothAsync(Summed.Of(7), Summed.Of(3, 4)));
+        await Assert.ThrowsAsync<RefusedException>(() => PutBothAsync(Summed.Of(2, 1), Summed.Of(3)));
+        await PutBothAsync(Summed.Of(5), Summed.Of(3));
+
+        Assert.Equal([5, 3], (await entities.States<Summed>().ListAsync()).Items.Values.Select(each => each.Total));
+
+        Task PutBothAsync(Summed a, Summed b) => entities.TransactAsync(async transaction =>
+        {
+            await transaction.Get<Holder<Summed>>("a").AskAsync(a);
+            await transaction.Get<Holder<Summed>>("b").AskAsync(b);
+        });
+    }
+
     private static async Task<EntityClient> ClientAsync<T>(HostCluster cluster)
         where T : class, new() =>
         new EntityClient(await cluster.ConnectAsync(), machines => machines.AddEntity<Holder<T>>("job")).WithTimeout(Customers.Patience);

@@ -1,0 +1,45 @@
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
+using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Entities.Migration;
+
+/// <summary>Finds the code that gives a static field its value after the initializer, as a program does that fills a table at its start.</summary>
+internal static class StaticWriters
+{
+    private static readonly string[] Mutators = ["Add", "AddRange", "AddOrUpdate", "TryAdd", "Insert", "Remove", "TryRemove", "Clear", "UnionWith"];
+
+    public static bool MayChange(FieldInfo field) =>
+        !TypeShape.IsBaseLibrary(field.DeclaringType!)
+        && !field.DeclaringType!.IsDefined(typeof(CompilerGeneratedAttribute))
+        && (!field.IsInitOnly || !(field.FieldType.IsValueType || field.FieldType == typeof(string)));
+
+    /// <summary>The methods that assign one of the fields, or that load it and change an object of its type.</summary>
+    public static IEnumerable<MethodBase> In(Assembly assembly, FieldInfo[] fields)
+    {
+        List<MethodBase> writers = [];
+        _ = RoundTrip.Attempt(() => writers.AddRange(assembly.GetTypes()
+            .SelectMany(type => type.GetMembers(TypeShape.Declared | BindingFlags.Static).OfType<MethodBase>())
+            .Where(method => Writes(method, fields))));
+        return writers;
+    }
+
+    private static bool Writes(MethodBase method, FieldInfo[] fields)
+    {
+        // Resolving the tokens of a whole application would slow its start.
+        byte[] body = method.GetMethodBody()?.GetILAsByteArray() ?? [];
+        FieldInfo[] named = Array.FindAll(fields, field =>
+            field.Module != method.Module || field.DeclaringType!.IsGenericType || body.IndexOf(BitConverter.GetBytes(field.MetadataToken)) >= 0);
+        Instruction[] code = [];
+        _ = RoundTrip.Attempt(() => code = named is [] ? [] : [.. MethodCode.InstructionsOf(method)]);
+        return named.Any(field => code.Any(each => each.Member is FieldInfo used && used.HasSameMetadataDefinitionAs(field)
+            && (each.Code == OpCodes.Stsfld || code.Any(other => Changes(other, field.FieldType)))));
+    }
+
+    private static bool Changes(Instruction instruction, Type type) => type.IsArray
+        ? instruction.Code.Name!.StartsWith("stelem", StringComparison.Ordinal)
+        : instruction.Member is MethodInfo { IsStatic: false } called && called.DeclaringType!.IsAssignableFrom(type)
+            && (Mutators.Contains(called.Name, StringComparer.Ordinal) || called.Name.StartsWith("set_", StringComparison.Ordinal));
+}
