@@ -117,7 +117,9 @@ public sealed class EntityTester<TEntity, TState>
     private static CallOptions OptionsOf(Send call) => new()
     {
         Name = call.Name.Length > 0 ? call.Name : null,
-        Deadline = call.Deadline == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)call.Deadline),
+        Deadline = call.Deadline == 0
+            ? null
+            : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min((long)call.Deadline, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
         IsUnordered = call.IsUnordered,
     };
 
