@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
@@ -33,7 +34,7 @@ internal sealed class EventFeedCheck(FeedSource source, ByteString type) : Entit
 
     protected override async Task<bool> HasAsync(FeedAnchor anchor, CancellationToken cancellation) =>
         await FindAsync(anchor, cancellation).ConfigureAwait(false) is { } entry
-        && (AnchorOf(entry).Equals(anchor) || (IsErasure(entry) && RowOf(entry).Number > anchor.Number));
+        && (AnchorOf(entry).Equals(anchor) || (IsErasure(entry) && EventRows.MayHaveErased(RowOf(entry), anchor.Number, anchor.Clock)));
 
     /// <summary>A position comes from an event, so a cluster that has only later ones has not given it out.</summary>
     protected override async Task<bool> IsPlausibleAsync(FeedOffset offset, CancellationToken cancellation)

@@ -42,6 +42,9 @@ internal static class EntityRequests
     /// </summary>
     public const int EventsVersion = 5;
 
+    /// <summary>The version of the machine whose mark of an erasure says which events it has replaced.</summary>
+    public const int ErasureMarkVersion = 6;
+
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
     public const int MaxQuestions = 256;
 

@@ -19,12 +19,15 @@ internal static class EventRows
 
     private const int PositionAt = 1 + sizeof(ulong);
 
+    // It decides replicated state, so it cannot change.
+    private const int MaxErasedClocks = 64;
+
     public static void Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, IEnumerable<Message> events)
     {
         HistoryHead head = HeadOf(tables, entity);
         foreach (Message each in events)
         {
-            Append(tables, context, entity, head, each);
+            Append(tables, context, entity, head, new EventRow { Event = each });
         }
 
         tables.Put(HeadKeyOf(entity), head);
@@ -37,12 +40,26 @@ internal static class EventRows
         (long First, long Last) erased = (head.ErasedThrough + 1, head.Count);
         if (head.Count > 0)
         {
+            var mark = new EventRow { Event = new Message() };
+            long oldest = Math.Max(erased.First, head.Count - MaxErasedClocks + 1);
+            for (long number = head.Count; number >= oldest && context.MachineVersion >= EntityRequests.ErasureMarkVersion; number--)
+            {
+                mark.ErasedClocks.Add(HashOfClock(tables.Find(KeyOf(entity, number), EventRow.Parser)!.Clock));
+            }
+
             head.ErasedThrough = head.Count;
-            Append(tables, context, entity, head, new Message());
+            Append(tables, context, entity, head, mark);
             tables.Put(HeadKeyOf(entity), head);
         }
 
         return erased;
+    }
+
+    /// <summary>False if the mark of an erasure shows that the entity never had an event with this number and clock.</summary>
+    public static bool MayHaveErased(EventRow mark, long number, ulong clock)
+    {
+        long place = mark.Number - 1 - number;
+        return place >= mark.ErasedClocks.Count || (place >= 0 && mark.ErasedClocks[(int)place] == HashOfClock(clock));
     }
 
     public static void Remove(EntityTables tables, ReadOnlySpan<byte> entity, long number)
@@ -120,19 +137,18 @@ internal static class EventRows
         return reply;
     }
 
-    private static void Append(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, HistoryHead head, Message message)
+    private static void Append(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, HistoryHead head, EventRow row)
     {
-        var row = new EventRow
-        {
-            Event = message,
-            Time = context.Time.UnixMilliseconds,
-            Number = ++head.Count,
-            Clock = tables.Tick(context.Time),
-            Group = context.Coordinate.Group.Value,
-        };
+        row.Time = context.Time.UnixMilliseconds;
+        row.Number = ++head.Count;
+        row.Clock = tables.Tick(context.Time);
+        row.Group = context.Coordinate.Group.Value;
         tables.Store.Add(KeyOf(entity, row.Number), EntityRequests.Encode(row));
         tables.Store.Add([.. FeedKeyOf(entity, row.Clock, row.Group), .. entity], StreamKeys.Number(row.Number));
     }
+
+    /// <summary>It has 14 bits, too few to tell when the event happened.</summary>
+    private static uint HashOfClock(ulong clock) => XxHash32.HashToUInt32(StreamKeys.Number((long)clock)) >> 18;
 
     private static HistoryHead HeadOf(EntityTables tables, ReadOnlySpan<byte> entity) =>
         tables.Find(HeadKeyOf(entity), HistoryHead.Parser) ?? new HistoryHead();

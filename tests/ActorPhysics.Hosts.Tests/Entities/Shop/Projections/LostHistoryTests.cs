@@ -47,6 +47,28 @@ public sealed class LostHistoryTests
         Assert.Equal("a=new", await report.ReadAsync());
     }
 
+    [Fact]
+    public async Task An_erasure_on_older_disks_does_not_explain_an_event_that_they_never_had()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await RenameAsync(cluster.EntitiesOf(1), "a=kept");
+        (string keptEvent, _) = await TokensAsync(cluster.EntitiesOf(1), "kept");
+        await CopyDiskAsync(cluster);
+        await RenameAsync(cluster.EntitiesOf(1), "a=lost");
+        (string lostEvent, _) = await TokensAsync(cluster.EntitiesOf(1), "lost");
+
+        await PutDiskBackAsync(cluster);
+        EntityClient entities = cluster.EntitiesOf(1);
+        await RenameAsync(entities, "a=new");
+        await RenameAsync(entities, "a=newer");
+        await entities.Get<Customer>("a").AskAsync(new Leave(Erases: true));
+        await TouchAllShardsAsync(entities);
+
+        await FailsAsync(entities.Events<Renamed>("customer").FollowAsync(lostEvent).FirstAsync().AsTask());
+        Assert.True((await entities.Events<Renamed>("customer").FollowAsync(keptEvent).FirstAsync()).IsErasure);
+    }
+
     [Theory]
     [BothHosts]
     public async Task A_cluster_that_is_founded_anew_refuses_the_positions_of_the_former(Host host)
