@@ -64,6 +64,11 @@ internal sealed class ProjectionBatch(
                 return await StopBeforeAsync(stuck).ConfigureAwait(false);
             }
         }
+        else
+        {
+            // The search for the event may take long, and an earlier error would mislead meanwhile.
+            attempts.Progress.Fail(first.Refusal!);
+        }
 
         try
         {

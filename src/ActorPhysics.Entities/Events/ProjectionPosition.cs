@@ -24,6 +24,10 @@ internal sealed record ProjectionPosition(FeedOffset Offset, IReadOnlyDictionary
     /// <param name="stored">An event after the offset.</param>
     public bool HasApplied(StoredEvent stored) => stored.Row.Number <= Ahead.GetValueOrDefault(stored.KeyHash);
 
+    /// <param name="stored">The next event of its entity, anywhere after the offset.</param>
+    public ProjectionPosition With(StoredEvent stored) =>
+        new(Offset.With(stored.After.History), new Dictionary<ulong, long>(Ahead) { [stored.KeyHash] = stored.Row.Number });
+
     public ProjectionRow ToRow(EventFeed feed, int version)
     {
         string ahead = string.Join(',', Ahead.Select(each => string.Create(CultureInfo.InvariantCulture, $"{each.Key:x}={each.Value}")));

@@ -110,11 +110,23 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
         attempts.Progress.Begin(from.Offset, page[0]);
         var window = new EventWindow(from.Applied, page, after => ExplainLossAsync(Feed.ReadCommittedAsync(after, cancellation)));
         await window.TryExtendAsync().ConfigureAwait(false);
+        if (window.Events is [])
+        {
+            // The feed ends with erasures that were applied early.
+            return await TryMoveAsync(from, _ => Task.FromResult<ProjectionPosition?>(window.PositionAt(0)), cancellation).ConfigureAwait(false);
+        }
+
         Position? reached = null;
         if (await new ProjectionBatch(window, attempts, HandleAsync, TransactAsync, cancellation).RunAsync().ConfigureAwait(false) is { } stuck)
         {
             attempts.Progress.Begin((reached ?? from).Offset, window.Events[stuck.Index]);
             attempts.Progress.Fail(stuck.Fault, window.Events[stuck.Index]);
+            if (stuck is { Rejection: not null, MayDependOnOrder: true }
+                && (reached ?? await TryEraseEarlyAsync(from, window.Events[..(stuck.Index + 1)], cancellation).ConfigureAwait(false)) is { } moved)
+            {
+                return moved;
+            }
+
             ExceptionDispatchInfo.Throw(stuck.Fault);
         }
 
@@ -122,19 +134,42 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
 
         async Task<bool> TransactAsync(Func<ProjectionTransaction, Task<int>> work)
         {
-            ProjectionPosition? to = null;
-            ProjectionRow? row = await _store.TryMoveAsync(
-                from.Row,
-                async sql =>
-                {
-                    int cut = await work(sql).ConfigureAwait(false);
-                    to = cut == 0 ? null : window.PositionAt(cut);
-                    return to?.ToRow(Feed, projection.Version);
-                },
+            reached = await TryMoveAsync(
+                from,
+                async sql => await work(sql).ConfigureAwait(false) is > 0 and var cut ? window.PositionAt(cut) : null,
                 cancellation).ConfigureAwait(false);
-            reached = row is null ? null : new Position(row, to!);
             return reached is not null;
         }
+    }
+
+    private async Task<Position?> TryEraseEarlyAsync(Position from, List<StoredEvent> blocked, CancellationToken cancellation)
+    {
+        var early = new EarlyErasure(after => ExplainLossAsync(Feed.ReadAsync(after, waits: false, cancellation)), HandleAsync);
+        if (!await early.TryFindMarksAsync(from.Applied).ConfigureAwait(false))
+        {
+            return null;
+        }
+
+        return await TryMoveAsync(
+            from,
+            async sql => await early.ApplyOneAsync(blocked, sql).ConfigureAwait(false) is { } mark ? from.Applied.With(mark) : null,
+            cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the new position; null if the work returns none, or another process has moved it.</summary>
+    private async Task<Position?> TryMoveAsync(
+        Position from, Func<ProjectionTransaction, Task<ProjectionPosition?>> work, CancellationToken cancellation)
+    {
+        ProjectionPosition? to = null;
+        ProjectionRow? row = await _store.TryMoveAsync(
+            from.Row,
+            async sql =>
+            {
+                to = await work(sql).ConfigureAwait(false);
+                return to?.ToRow(Feed, projection.Version);
+            },
+            cancellation).ConfigureAwait(false);
+        return row is null ? null : new Position(row, to!);
     }
 
     private Task HandleAsync(StoredEvent stored, ProjectionTransaction sql) =>

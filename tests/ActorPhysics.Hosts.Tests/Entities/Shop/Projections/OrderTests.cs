@@ -156,6 +156,28 @@ public sealed class OrderTests
     }
 
     /// <summary>Events of different shards keep their order only if they lie in different milliseconds.</summary>
+    [Theory]
+    [OnDatabase(Database.Sqlite)]
+    [OnDatabase(Database.Postgres)]
+    public async Task An_erasure_far_ahead_frees_the_value_whose_release_it_has_removed(Database database)
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
+        await using var report = new Report(database, cluster.Folder);
+        EntityClient entities = cluster.EntitiesOf(1);
+        await RenameAsync(entities, "a=x", "c=z");
+        await Report.CatchUpAsync(entities, report.Names("unique"));
+
+        await RenameAsync(entities, "a=y", "b=x");
+        await Task.WhenAll(Enumerable.Range(0, 21).Select(id => entities.Get<Customer>($"busy-{id}").AskAsync(new Note(From: 0, Count: 500))));
+        await RenameAsync(entities, "d=w");
+        await entities.Get<Customer>("c").AskAsync(new Leave(Erases: true));
+        await entities.Get<Customer>("a").AskAsync(new Leave(Erases: true));
+        await Report.CatchUpAsync(entities, report.Names("unique"));
+
+        Assert.Equal("b=x d=w", await report.ReadAsync());
+        Assert.DoesNotContain("ahead", await report.ReadAsync("select resume_after from actorphysics_projections"), StringComparison.Ordinal);
+    }
+
     internal static async Task RenameAsync(EntityClient entities, params string[] changes)
     {
         foreach (string[] change in changes.Select(each => each.Split('=')))
