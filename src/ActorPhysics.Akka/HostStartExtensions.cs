@@ -54,14 +54,18 @@ public static class HostStartExtensions
 
             refusal = (await refused.ConfigureAwait(false)).Message;
         }
-        catch (Exception fault) when (StartRefusals.Is(fault) || IsOfPort(fault))
+        catch (Exception fault) when (StartRefusals.Is(fault) || IsOfPort(fault) || IsOfWebServer(fault))
         {
-            refusal = fault.Message;
+            refusal = IsOfWebServer(fault) ? $"The web server cannot start: {fault.Message}" : fault.Message;
         }
 
         await StartRefusals.StopAsync(system).ConfigureAwait(false);
         return refusal.ReplaceLineEndings(" ");
     }
+
+    /// <summary>Kestrel has no type of exception for a wrong address or a missing certificate.</summary>
+    private static bool IsOfWebServer(Exception fault) =>
+        fault.StackTrace?.Contains("Microsoft.AspNetCore.Server.Kestrel.", StringComparison.Ordinal) == true;
 
     private static bool IsOfPort(Exception? fault) => fault is not null
         && (fault is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable }

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -14,6 +15,8 @@ namespace ActorPhysics.Akka.Persistence;
 /// </summary>
 internal sealed class PluginTables
 {
+    private const int NotADatabase = 26;
+
     private static readonly ConditionalWeakTable<ActorSystem, PluginTables> BySystem = [];
 
     private readonly ActorSystem _system;
@@ -78,6 +81,20 @@ internal sealed class PluginTables
             return null;
         }
 
+        try
+        {
+            return Choose(database, own);
+        }
+        catch (SqliteException fault) when (fault.SqliteErrorCode == NotADatabase || Directory.Exists(database.FilePath))
+        {
+            // Unlike an outage, this does not pass.
+            throw new PhysicsConfigurationException($"'{database.FilePath}' is no SQLite database. Move it away, or name another file.");
+        }
+    }
+
+    private string? Choose(PluginDatabase database, string own)
+    {
+        string plugin = database.Plugin;
         using var tables = TableInspector.TryCreate(_system, database);
         if (tables is null || (!Config.GetBoolean($"{plugin}.auto-initialize", true) && !tables.Exists(own)))
         {

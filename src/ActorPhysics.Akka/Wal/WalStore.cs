@@ -51,13 +51,13 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
             var store = new WalStore(
                 folder,
                 NodeStorage.NewSnapshots(disk, folder, logger),
-                WriteAheadJournal.Open(disk, folder.Subfolder(NodeStorage.EventFolder), NodeStorage.OptionsOf(settings.Options.Journal), logger));
+                WriteAheadJournal.Open(
+                    disk,
+                    folder.Subfolder(NodeStorage.EventFolder),
+                    NodeStorage.OptionsOf(settings.Options.Journal),
+                    logger,
+                    refuseLoss: loss => new JournalUnfitException(DescribeLoss(folder.Path, loss))));
             opened = store;
-            if (store.Log.FindLoss() is { } loss)
-            {
-                throw new JournalUnfitException(store.DescribeLoss(loss));
-            }
-
             BySystem.Add(system, store);
             opened = null;
             return store;
@@ -72,9 +72,7 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
         }
     }
 
-    public string DescribeLoss(string detail) =>
-        $"The write-ahead log in '{Folder}' has lost events: {detail} While the other nodes run, move the folder away and start this node: it copies its data from them. "
-        + "Without other nodes, restore a backup.";
+    public string DescribeLoss(string detail) => DescribeLoss(Folder, detail);
 
     /// <inheritdoc cref="DataFolder.IsUnused"/>
     public void MarkUnused() => folder.IsUnused = true;
@@ -87,4 +85,8 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
         log.Dispose();
         folder.Dispose();
     }
+
+    private static string DescribeLoss(string path, string detail) =>
+        $"The write-ahead log in '{path}' has lost events: {detail} While the other nodes run, move the folder away and start this node: "
+        + "it copies its data from them. Without other nodes, restore a backup.";
 }

@@ -60,7 +60,7 @@ internal static class ArchiveCommand
     {
         var usual = new ArchiveSettings();
         var policy = new ArchivePolicy(usual.Interval, usual.BaseInterval, usual.Retention);
-        var archiver = new Archiver(client, store, policy, new() { Name = $"an operator on {Environment.MachineName}" }, cancellation);
+        var archiver = new Archiver(client, store, policy, new() { Name = $"after a take-over from {Environment.MachineName}" }, cancellation);
         await Console.Error.WriteLineAsync(await archiver.TakeOverAsync()
             ? "The cluster has taken the archive over. It is backed up once it has stored a new base, which 'actorphysics health' shows."
             : "The archive has this cluster's history already. Nothing was changed.");

@@ -55,6 +55,10 @@ internal sealed class JournalOpening
 
     public static JournalOpening Read(IDisk disk, string folder) => new(disk, folder);
 
+    /// <summary>Why acknowledged records are, or may be, lost; null if none are.</summary>
+    public string? FindLoss() =>
+        Streams.Values.FirstOrDefault(stream => stream.IsLost)?.LostDetail ?? (MayMissStreams ? "Whole streams may be missing." : null);
+
     public void Report(ILogger logger)
     {
         if (TornDetail is not null)

@@ -145,17 +145,26 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
         _lock.Dispose();
     }
 
-    /// <summary>Why acknowledged records are, or may be, lost; null if none are. Call it before the first append.</summary>
-    internal string? FindLoss() =>
-        _state.Streams.Values.FirstOrDefault(stream => stream.IsLost)?.LostDetail ?? (_state.MayMissStreams ? "Whole streams may be missing." : null);
-
     /// <summary>Looks at a full disk again now.</summary>
     internal void RetryDiskSpace() => _shelf.RetryNow();
 
-    internal static WriteAheadJournal Open(IDisk disk, string folder, WriteAheadJournalOptions options, ILogger logger)
+    /// <param name="refuseLoss">For an owner that cannot go on after a loss. Its exception is thrown before anything is written.</param>
+    internal static WriteAheadJournal Open(
+        IDisk disk, string folder, WriteAheadJournalOptions options, ILogger logger, Func<string, Exception>? refuseLoss = null)
     {
         options.Validate();
-        return InFolder(disk, folder, heldLock => Open(disk, folder, options, logger, heldLock), keepLock: true);
+        return InFolder(disk, folder, OpenLocked, keepLock: true);
+
+        WriteAheadJournal OpenLocked(IDisposable heldLock)
+        {
+            var opening = JournalOpening.Read(disk, folder);
+            if (refuseLoss is not null && opening.FindLoss() is { } loss)
+            {
+                throw refuseLoss(loss);
+            }
+
+            return Open(disk, folder, opening, options, logger, heldLock);
+        }
     }
 
     internal static IReadOnlyList<JournalReplay> Inspect(IDisk disk, string folder) => InFolder(
@@ -210,9 +219,9 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
         }
     }
 
-    private static WriteAheadJournal Open(IDisk disk, string folder, WriteAheadJournalOptions options, ILogger logger, IDisposable heldLock)
+    private static WriteAheadJournal Open(
+        IDisk disk, string folder, JournalOpening opening, WriteAheadJournalOptions options, ILogger logger, IDisposable heldLock)
     {
-        var opening = JournalOpening.Read(disk, folder);
         opening.Report(logger);
         var queue = new CommandQueue<LogCommand>(options.SpinIterations);
         var shelf = new SegmentShelf(new SegmentFiles(disk, folder, options), options, logger, () => queue.TryAdd(LogCommand.Run(Wake.Instance)));

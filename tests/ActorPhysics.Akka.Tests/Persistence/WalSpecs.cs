@@ -36,9 +36,15 @@ public sealed class WalSpecs
         cluster.Edit = "";
         string segment = Directory.GetFiles(Path.Combine(folder, "events"), "*1.segment").Single();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
+        byte[] intact = [.. bytes];
         bytes.AsSpan(4096, 16 * 4096).Fill(0x55);
         await File.WriteAllBytesAsync(segment, bytes);
         Assert.Contains("has lost events", (await Assert.ThrowsAsync<JournalUnfitException>(RestartAsync)).Message, StringComparison.Ordinal);
+
+        // The refusal has written nothing, so a good copy of the file mends the log.
+        await File.WriteAllBytesAsync(segment, intact);
+        await RestartAsync();
+        Assert.Equal(new Total(62, 32), (await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1))).Result);
 
         async Task RestartAsync()
         {

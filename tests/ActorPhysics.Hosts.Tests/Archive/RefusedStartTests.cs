@@ -49,6 +49,20 @@ public sealed class RefusedStartTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_that_is_no_database_is_refused_in_one_line()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "text.db"), new string('x', 9000));
+        _folder.CreateSubdirectory("folder.db");
+
+        await AssertRefusedAsync("is no SQLite database", "text", "--Physics:Journal=Sql");
+        await AssertRefusedAsync("is no SQLite database", "folder", "--Physics:Journal=Sql");
+    }
+
+    [Fact]
+    public Task A_wrong_web_address_is_refused_in_one_line() =>
+        AssertRefusedAsync("The web server cannot start", "new", "--urls=http://127.0.0.1:99999", "--Logging:LogLevel:Default=None");
+
+    [Fact]
     public async Task A_standalone_node_whose_port_is_taken_fixes_neither_the_point_nor_the_id_of_its_restore()
     {
         await using HostCluster old = await ArchivedCluster.New(Host.Standalone, Source, nodes: 1).StartAsync();
