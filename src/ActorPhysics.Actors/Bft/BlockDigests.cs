@@ -48,7 +48,7 @@ internal sealed class BlockDigests(ResultCheckSettings settings, BftJournal jour
                 return;
             }
 
-            string types = state.CommandTypesIn(commands) is { Length: > 0 } named ? named : "a command that it refuses";
+            string types = state.Commands.TypesIn(commands) is { Length: > 0 } named ? named : "a command that it refuses";
             Report($"this build gives other {what} for block {block.Value} ({types}) than the member gave before");
         }
 

@@ -101,7 +101,7 @@ internal sealed class BlockExecutor(BftGroup group, ReplicatedState state, long 
             return new Operation(encoded, Ordinal: null, refusal);
         }
 
-        refusal = state.Validate(command) ?? state.DryRun(command, out _);
+        refusal = state.Commands.Validate(command) ?? state.Commands.DryRun(command, out _);
         return new Operation(encoded, refusal is null ? _commands.Add(command with { IsValidated = true }) : null, refusal);
     }
 

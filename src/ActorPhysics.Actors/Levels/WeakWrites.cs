@@ -41,7 +41,7 @@ internal sealed class WeakWrites(LevelHost host)
         }
 
         using var redirect = new PooledBuffer(maxBytes: Array.MaxLength);
-        if (replica.Engine.State.IsForAnotherShard(command, redirect))
+        if (replica.Engine.State.Commands.IsForAnotherShard(command, redirect))
         {
             host.Respond(request, new ClientResponse { Outcome = ResponseOutcome.WrongShard, Result = redirect.WrittenSpan }, default);
             return;
@@ -106,7 +106,7 @@ internal sealed class WeakWrites(LevelHost host)
         : command.Length > host.MaxCommandBytes - HeaderBytes ? (ResponseOutcome.TooLarge, $"a weak write may have {host.MaxCommandBytes - HeaderBytes} bytes")
         : _writes.Count - _finished.Count >= MaxWrites || _bytes >= MaxBytes || _forwarders.GetValueOrDefault(replica.Group)?.Held >= MaxWritesPerGroup
             ? (ResponseOutcome.Overloaded, "the queue of weak writes is full")
-        : replica.Engine.State.Validate(new CommandView { Payload = command }) is { } invalid ? (ResponseOutcome.BadRequest, invalid)
+        : replica.Engine.State.Commands.Validate(new CommandView { Payload = command }) is { } invalid ? (ResponseOutcome.BadRequest, invalid)
         : null;
 
     private void Finish(HeldWrite write, WeakWriteFate fate, string detail)

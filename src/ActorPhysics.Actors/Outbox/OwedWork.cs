@@ -30,7 +30,7 @@ internal static class OwedWork
     /// <param name="most">The most pending items, and dead letters, to list.</param>
     public static OutboxPage ReadPage(ReplicatedState state, int most, LogTime now)
     {
-        OutboxPage page = OutboxPage.Of(state.Outbox, most) with { HasNoEffects = !state.CanHaveEffects };
+        OutboxPage page = OutboxPage.Of(state.Outbox, most) with { HasNoEffects = !state.Queues.CanHaveEffects };
         if (StoreOf(state) is not { } store)
         {
             return page;

@@ -2,9 +2,8 @@ using System.Buffers.Binary;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Handoffs;
-using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
@@ -104,7 +103,8 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
     /// <summary>Whether a part may be logged as one that shares keys. Until every member can apply that, it locks them exclusively.</summary>
     public bool MayShareKeys(in CommandView command) =>
-        command.Kind is CommandKind.Execute or CommandKind.Prepare && engine.State.Machine is KvMachine && PartOrderCodec.HasCommandWithoutResult(command.Payload)
+        command.Kind is CommandKind.Execute or CommandKind.Prepare && engine.State.Machine is IKeySharingMachine
+        && PartOrderCodec.HasCommandWithoutResult(command.Payload)
         && engine.Configurations.Newest.Members.All(member => member.Replica == self || _sharing.Contains(member.Replica));
 
     /// <summary>
@@ -222,7 +222,9 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     }
 
     private Rejection? CheckVersion(in CommandView command) =>
-        engine.State.AwaitsRaise && engine.State.VersionOf(command) is var needed && needed > engine.State.MachineVersion ? WaitFor(needed) : null;
+        engine.State.AwaitsRaise && engine.State.Commands.VersionOf(command) is var needed && needed > engine.State.MachineVersion
+            ? WaitFor(needed)
+            : null;
 
     private Rejection WaitFor(int version)
     {
@@ -234,7 +236,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
     private Rejection? CheckQuota(in CommandView command)
     {
-        if (QuotaReached is not { } quota || !engine.State.MayGrow(command))
+        if (QuotaReached is not { } quota || !engine.State.Commands.MayGrow(command))
         {
             return null;
         }
@@ -248,7 +250,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     }
 
     private Rejection? CheckBacklog(in CommandView command) =>
-        ports.Capacity is { } capacity && engine.State.FullQueueOf(command, capacity) is { } queue
+        ports.Capacity is { } capacity && engine.State.Queues.FullQueueOf(command, capacity) is { } queue
             ? new Rejection($"the queue '{queue}' is full", IsTemporary: true) { IsOverload = true }
             : null;
 
@@ -272,7 +274,8 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     }
 
     /// <summary>Streams on disk do not grow the heap, so refusing them frees nothing. Other machines on disk may keep effects or objects in memory.</summary>
-    private string? MemoryShortageIn(CapacityReading reading) => engine.State is { Machine: StreamMachine, Definition.Disk: not null } ? null : reading.MemoryShortage;
+    private string? MemoryShortageIn(CapacityReading reading) =>
+        engine.State is { Machine: IAppendOnlyMachine, Definition.Disk: not null } ? null : reading.MemoryShortage;
 
     private bool IsQuorum(ReadOnlySpan<ReplicaId> replicas)
     {

@@ -431,7 +431,7 @@ internal sealed class EffectInterpreter(
 
             // No lock ends while a backup pauses the log, and the backup itself waits for a read.
             if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0
-                && engine.BlockedReads.TryAdd(read, frontier, proof, serve.AnswerBefore, State.PassesLaterLocks(read.Query.Span)))
+                && engine.BlockedReads.TryAdd(read, frontier, proof, serve.AnswerBefore, State.Queries.PassesLaterLocks(read.Query.Span)))
             {
                 engine.Locks.DrainFor(read.Query.Span);
                 continue;

@@ -12,7 +12,7 @@ internal sealed class EffectSalt(ReplicaEngine engine, ReplicaId self, ulong ran
     private readonly Dictionary<ReplicaId, bool> _takesSalt = new() { [self] = true };
 
     /// <summary>Whether the group's machine can emit effects at all.</summary>
-    public bool HasEffects { get; } = engine.State.CanHaveEffects;
+    public bool HasEffects { get; } = engine.State.Queues.CanHaveEffects;
 
     public void Hear(ReplicaId peer, HostReport report) => _takesSalt[peer] = report.TakesEffectSalt;
 

@@ -184,22 +184,22 @@ public sealed class ReplicaEngine
             return false;
         }
 
-        string? invalid = command.Kind == CommandKind.HandOut ? CheckHandOut(command) : State.Validate(command);
+        string? invalid = command.Kind == CommandKind.HandOut ? CheckHandOut(command) : State.Commands.Validate(command);
         rejection = invalid is not null ? Admission.Undecodable(invalid) : Role == LineRole.Leader ? Admission.Check(command) : null;
-        if (rejection is null && Role == LineRole.Leader && State.DryRun(command, out bool isUndecided) is { } failure)
+        if (rejection is null && Role == LineRole.Leader && State.Commands.DryRun(command, out bool isUndecided) is { } failure)
         {
             // A failure on a state that may lack acknowledged writes proves nothing, so the client is told to retry.
             rejection = isUndecided || Log.EpochAt(Boundaries.Applied) != Epoch ? null : new Rejection(failure);
             return false;
         }
 
-        return rejection is null && Locks.TryOffer(request, State.ForLog(command));
+        return rejection is null && Locks.TryOffer(request, State.Commands.ForLog(command));
     }
 
     /// <summary>Goes by the clock, because log time stands still in an idle group. Only the config actor hears the refusal, so each new finding is also logged.</summary>
     private string? CheckHandOut(in CommandView command)
     {
-        string? loss = State.LossOnHandOut(command, _ports.Clock.WallTime);
+        string? loss = State.Commands.LossOnHandOut(command, _ports.Clock.WallTime);
         if (loss is not null && loss != _handOutLoss)
         {
             _ports.Observer.HandoffRefused(loss);

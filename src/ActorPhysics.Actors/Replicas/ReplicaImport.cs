@@ -91,7 +91,7 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         string inputs = $"{founding.Incarnation} {FoundingText.Of(founding)}";
         if (IsHeld)
         {
-            state.HoldEffects();
+            state.Queues.Hold();
             inputs += " held";
         }
 

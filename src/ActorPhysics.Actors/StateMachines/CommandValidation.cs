@@ -12,6 +12,9 @@ internal static class CommandValidation
     /// <summary>Whether commands of this kind bring new payloads to the machine.</summary>
     public static bool HasPayloads(CommandKind kind) => kind is CommandKind.User or CommandKind.Execute or CommandKind.Prepare;
 
+    /// <summary>Whether commands of this kind may make the machine apply something.</summary>
+    public static bool ReachesMachine(CommandKind kind) => HasPayloads(kind) || kind is CommandKind.Finish or CommandKind.Conclude;
+
     /// <summary>Why the machine cannot take the command; null when it can. Never throws.</summary>
     /// <param name="needsKey">Whether a plain command needs a key. The steps of transactions always do.</param>
     public static string? Validate(IReplicatedStateMachine machine, in CommandView command, bool needsKey)
@@ -19,7 +22,7 @@ internal static class CommandValidation
         string? reason = command.Kind switch
         {
             CommandKind.User => Validate(machine, command.Payload, isQuery: false, needsKey),
-            CommandKind.Execute or CommandKind.Prepare when machine is Streams.StreamMachine => "Streams take no part in transactions; one append is atomic.",
+            CommandKind.Execute or CommandKind.Prepare when machine is IAppendOnlyMachine appending => appending.TransactionRefusal,
             CommandKind.Execute or CommandKind.Prepare => ValidatePart(machine, command.Payload),
             _ => null,
         };

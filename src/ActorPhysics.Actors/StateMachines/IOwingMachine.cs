@@ -7,6 +7,12 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <summary>A machine that keeps what it owes in its own store. Operators see that work as a part of the group's outbox.</summary>
 internal interface IOwingMachine
 {
+    /// <summary>It changes when the leader may have new work to deliver. It is no replicated state.</summary>
+    long OwedRevision { get; }
+
+    /// <summary>Null if this version of the machine still uses the group's outbox.</summary>
+    IStoredQueues? QueuesAt(int machineVersion);
+
     /// <summary>The queues that hold pending items or dead letters. It takes little time, however much is owed.</summary>
     /// <param name="now">A timer that is due by then counts as pending.</param>
     IReadOnlyList<QueueStatus> ReadQueues(LogTime now);

@@ -1,20 +1,23 @@
 using System.ComponentModel;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Handoffs;
+using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Actors.StateMachines.Parts;
-using ActorPhysics.Actors.StateMachines.Past;
-using ActorPhysics.Actors.StateMachines.Transactions;
+using ActorPhysics.Actors.StateMachines.Results;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -25,22 +28,10 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <para>A broken invariant leaves a state that nobody can vouch for; every later call throws the same exception again.</para>
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class ReplicatedState
+public sealed class ReplicatedState
 {
-    private readonly IReplicatedStateMachine _machine;
-    private SessionTable _sessions;
-
-    /// <summary>Null for a group outside of any space.</summary>
-    private readonly KeyDesk? _keys;
-
-    /// <summary>What most groups do not have.</summary>
-    private readonly StateParts _parts;
-
-    private readonly RecentPast _past;
-
-    /// <summary>Null until the group hears of a transaction.</summary>
-    private TransactionDesk? _transactions;
-    private InvariantViolationException? _broken;
+    private readonly StateContents _contents;
+    private readonly CommandApplier _applier;
 
     /// <summary>A group's state at its birth.</summary>
     /// <param name="definition">The group's state machine.</param>
@@ -61,8 +52,8 @@ public sealed partial class ReplicatedState
             throw new ArgumentException(complaint, nameof(keys));
         }
 
-        _keys = new KeyDesk(definition, _machine, _parts, KeyOwnership.Born(keys));
-        Digest = Digest.Take(KeyOwnershipCodec.Encode(_keys.Ownership));
+        _contents.Keys = new KeyDesk(definition, Machine, _contents.Parts, KeyOwnership.Born(keys));
+        Digest = Digest.Take(KeyOwnershipCodec.Encode(_contents.Keys.Ownership));
     }
 
     internal ReplicatedState(
@@ -74,15 +65,13 @@ public sealed partial class ReplicatedState
         KeyDesk? keys,
         StateParts parts)
     {
-        Definition = definition;
-        _machine = machine;
-        _sessions = sessions;
         Applied = applied;
         Digest = digest;
-        _keys = keys;
-        _parts = parts;
-        _past = new RecentPast(definition, machine);
-        _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, parts, TakeEffects) : null;
+        _contents = new StateContents(definition, machine, sessions, keys, parts);
+        Commands = new CommandInspector(_contents);
+        Queries = new StateQueries(_contents);
+        Queues = new GroupQueues(_contents);
+        _applier = new CommandApplier(_contents, Commands, Queues);
     }
 
     /// <summary>What a witness has instead of a state: how far its log has been passed.</summary>
@@ -94,7 +83,13 @@ public sealed partial class ReplicatedState
         { IsLogOnly = true };
     }
 
-    public StateMachineDefinition Definition { get; }
+    public StateMachineDefinition Definition => _contents.Definition;
+
+    internal CommandInspector Commands { get; }
+
+    internal StateQueries Queries { get; }
+
+    internal GroupQueues Queues { get; }
 
     /// <summary>Nothing is materialized: commands are passed and not carried out, there is nothing to be asked, and a capture has no body.</summary>
     public bool IsLogOnly { get; private init; }
@@ -103,30 +98,74 @@ public sealed partial class ReplicatedState
     internal string? RestoreWarning { get; init; }
 
     /// <summary>The machine itself, for who lives beside the replica and only looks.</summary>
-    internal IReplicatedStateMachine Machine => _machine;
+    internal IReplicatedStateMachine Machine => _contents.Machine;
 
     /// <summary>The last entry that is part of this state; index 0 at birth.</summary>
     public Coordinate Applied { get; private set; }
 
     /// <summary>The latest time of an applied entry, since the log's time was last set back.</summary>
-    public LogTime Time => _sessions.Time;
+    public LogTime Time => _contents.Sessions.Time;
     public StateDigest Digest { get; private set; }
-    public int SessionCount => _sessions.Count;
+    public int SessionCount => _contents.Sessions.Count;
 
     /// <summary>What the group owes to the outside world.</summary>
-    public OutboxState Outbox => _parts.Outbox.State;
+    public OutboxState Outbox => _contents.Parts.Outbox.State;
 
     /// <summary>Of the group as it applies entries: part of the identity of its external effects. Set by whoever applies, before the first entry.</summary>
-    public GroupIncarnation Incarnation { get => _parts.Outbox.Incarnation; set => _parts.Outbox.Incarnation = value; }
+    public GroupIncarnation Incarnation { get => _contents.Parts.Outbox.Incarnation; set => _contents.Parts.Outbox.Incarnation = value; }
 
     /// <summary>Which keys the group owns at <see cref="Applied"/>; null for a group outside of any space.</summary>
-    public KeyOwnership? Ownership => _keys?.Ownership;
+    public KeyOwnership? Ownership => _contents.Keys?.Ownership;
 
     /// <summary>What the group knows of transactions at <see cref="Applied"/>, to be looked at only; null when it never took part in one.</summary>
-    public TransactionTable? Transactions => _parts.Transactions.Table;
+    public TransactionTable? Transactions => _contents.Parts.Transactions.Table;
 
     /// <summary>Where the group's range may be divided: a space sharded by hash in the middle of its points, an ordered one at the middle key. Null when nowhere.</summary>
-    public KeyPoint? Middle => _keys?.Middle;
+    public KeyPoint? Middle => _contents.Keys?.Middle;
+
+    /// <summary>Whether replicas may be able to compare this state; <see cref="StateContent"/> has the last word.</summary>
+    internal bool IsComparable =>
+        !IsLogOnly && (_contents.Traits.IsCanonical || Definition.CreateOnStore is not null || Definition.Verifier.UsesJson);
+
+    /// <summary>The machine's own estimate, plus the ranges in transit; null if it gives none or throws. The size of a snapshot then stands in.</summary>
+    internal long? SizeBytes
+    {
+        get
+        {
+            try
+            {
+                return _contents.Traits.Quota?.SizeBytes + (_contents.Keys?.TransitBytes ?? 0);
+            }
+            catch (Exception fault) when (fault is not InvariantViolationException)
+            {
+                return null;
+            }
+        }
+    }
+
+    /// <inheritdoc cref="CommandApplier.FailedCommand"/>
+    internal CommandPlace? FailedCommand => _applier.FailedCommand;
+
+    /// <inheritdoc cref="ApplyContext.MachineVersion"/>
+    internal int MachineVersion => _contents.MachineVersion;
+
+    /// <inheritdoc cref="StateContents.AwaitsRaise"/>
+    internal bool AwaitsRaise => _contents.AwaitsRaise;
+
+    internal bool IsVersioned => _contents.Traits.Versions is not null;
+
+    /// <summary>The commit time for which a prepared part waits, because it is too far ahead; null if there is none. Not replicated.</summary>
+    internal LogTime? RefusedCommitTime =>
+        _contents.Parts.Rewind.IsEmpty && _contents.Desk is { Table.HasLocks: true } ? _contents.Desk.RefusedCommitTime : null;
+
+    /// <summary>What a snapshot or a parcel of an earlier release held and this build did not read; null if nothing. A new snapshot would drop it for good.</summary>
+    internal string? Unread { get => field ?? _contents.Keys?.Unread; init; }
+
+    /// <summary>The built-in machines have formats of their own.</summary>
+    internal bool MayUseJson => !Definition.IsBuiltIn;
+
+    /// <summary>Null for a state in memory.</summary>
+    internal StateDatabase? Database => Definition.DatabaseOf(Machine);
 
     /// <summary>Restores a captured state beside any living one; the caller swaps them. On failure nothing is left behind.</summary>
     /// <param name="definition">Must have the name that the snapshot was written under, and no lower version.</param>
@@ -136,13 +175,21 @@ public sealed partial class ReplicatedState
     public static ReplicatedState Restore(StateMachineDefinition definition, Stream snapshot, out ReadOnlyMemory<byte> configuration) =>
         ReplicatedStateFormat.Read(definition, snapshot, out configuration);
 
+    /// <summary>Restores one of the replica's snapshots.</summary>
+    internal static ReplicatedState RestoreSnapshot(StateMachineDefinition definition, ISnapshotReader snapshot)
+    {
+        var files = snapshot as CheckpointReader;
+        using Stream input = files?.OpenState() ?? new SnapshotInput(snapshot);
+        return ReplicatedStateFormat.Read(definition, input, out _, files?.Checkpoint);
+    }
+
     /// <summary>Takes an entry without commands (a barrier, a configuration), or any where nothing is materialized, into the position and the digest.</summary>
     /// <exception cref="InvariantViolationException">The entry is not the next one.</exception>
     public void PassEntry(Coordinate at)
     {
-        RequireSound();
+        _contents.RequireSound();
         RequireNext(at);
-        _parts.Outbox.Enter(at);
+        _contents.Parts.Outbox.Enter(at);
         Applied = at;
         Digest = Digest.Pass(at);
     }
@@ -152,7 +199,7 @@ public sealed partial class ReplicatedState
     {
         if (entry is BarrierEntry { Sessions: { } limits } && Applied.Index == LogIndex.Zero)
         {
-            _sessions = new SessionTable(limits);
+            _contents.Sessions = new SessionTable(limits);
         }
 
         PassEntry(coordinate);
@@ -171,63 +218,63 @@ public sealed partial class ReplicatedState
 
     /// <summary>Applies an entry, but refuses its <paramref name="quarantined"/> commands without showing them to the machine.</summary>
     internal void ApplyExcept(
-        Coordinate at, LogTime time, ReadOnlySpan<byte> commands, ReadOnlySpan<EntryOrdinal> quarantined, AppliedBatch results, Results.ResultDigester? digester = null)
+        Coordinate at, LogTime time, ReadOnlySpan<byte> commands, ReadOnlySpan<EntryOrdinal> quarantined, AppliedBatch results,
+        ResultDigester? digester = null)
     {
-        RequireSound();
+        _contents.RequireSound();
         RequireNext(at);
         if (IsLogOnly)
         {
-            throw Broken("StateMachineSafety", $"a witness has no state to which entry {at} could be applied");
+            throw _contents.Broken("StateMachineSafety", $"a witness has no state to which entry {at} could be applied");
         }
 
         // First, because its sequential read brings the entry into the cache.
         StateDigest withCommands = Digest.Take(commands);
         if (!CommandBatchReader.TryCount(commands, out _, out string? refusal))
         {
-            throw Broken("EntryDecodable", $"entry {at} of {commands.Length} bytes cannot be read by this build: {refusal}");
+            throw _contents.Broken("EntryDecodable", $"entry {at} of {commands.Length} bytes cannot be read by this build: {refusal}");
         }
 
         results.Clear();
-        _digester = digester;
-        _parts.Outbox.Enter(at);
-        KeyOwnership? before = _keys?.Ownership;
-        LogTime last = _sessions.Time;
-        _past.Move(last, time);
-        LogTime effective = _sessions.AdvanceTo(time);
-        _parts.Transactions.Table?.AdvanceTo(last, effective);
-        var reader = new CommandBatchReader(commands);
-        while (reader.TryRead(out CommandView command))
-        {
-            _parts.Outbox.OfferSalt(command.EffectSalt);
-
-            // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
-            ApplyContext context = ContextOf(at, reader.Ordinal);
-            if (quarantined.Contains(reader.Ordinal))
-            {
-                RefuseQuarantined(context, command, results);
-            }
-            else if (command.Kind == CommandKind.RewindTime)
-            {
-                results.Add(RewindTime(time), new CommandPlace(at, reader.Ordinal), repeated: false, results.Results.Count);
-            }
-            else
-            {
-                ApplyOrHalt(context, command, results);
-            }
-
-            AdoptOutbox(context);
-            DigestOutcome(command, results[reader.Ordinal]);
-        }
+        _contents.Digester = digester;
+        _contents.Parts.Outbox.Enter(at);
+        KeyOwnership? before = _contents.Keys?.Ownership;
+        LogTime last = _contents.Sessions.Time;
+        _contents.Past.Move(last, time);
+        LogTime effective = _contents.Sessions.AdvanceTo(time);
+        _contents.Parts.Transactions.Table?.AdvanceTo(last, effective);
+        _applier.Apply(at, time, commands, quarantined, results);
 
         Applied = at;
         Digest = withCommands.Apply(at, effective, results);
-        if (_keys is not null && !ReferenceEquals(before, _keys.Ownership))
+        if (_contents.Keys is not null && !ReferenceEquals(before, _contents.Keys.Ownership))
         {
-            Digest = Digest.Take(KeyOwnershipCodec.Encode(_keys.Ownership));
+            Digest = Digest.Take(KeyOwnershipCodec.Encode(_contents.Keys.Ownership));
         }
 
-        Digest = _parts.Take(Digest);
+        Digest = _contents.Parts.Take(Digest);
     }
+
+    internal ResultDigester NewDigester() => new(_contents.Traits.ResultNames);
+
+    /// <summary>Answers a query from the applied state. A query that throws is refused with the exception's message; the state is unharmed.</summary>
+    /// <param name="scope">
+    /// For a query without a key: the range that the asker believes the group to own, which must be exactly what it owns. Null when it is not said.
+    /// </param>
+    /// <param name="isLinearizable">
+    /// Whether the answer must have every write that was acknowledged: what an undecided transaction wrote is then not answered.
+    /// </param>
+    public QueryOutcome Query(ReadOnlySpan<byte> query, KeyRange? scope, PooledBuffer answer, bool isLinearizable = false) =>
+        Queries.Query(query, scope, answer, isLinearizable);
+
+    /// <summary>
+    /// Answers a query from the state as it was at one of the <see cref="ReadMoments"/>: after every write and transaction up to then, and before all others. The answer is
+    /// the same on every replica and at any time.
+    /// </summary>
+    public QueryOutcome QueryAt(LogTime moment, ReadOnlySpan<byte> query, KeyRange? scope, PooledBuffer answer) =>
+        Queries.QueryAt(moment, query, scope, answer);
+
+    internal PartState StateOf(TransactionPartId part) => _contents.StateOf(part);
 
     /// <summary>
     /// A piece of the parcel that this group keeps for the taker of a handoff, from an offset on: at most so many bytes, fewer where memory ends, none at the
@@ -236,17 +283,18 @@ public sealed partial class ReplicatedState
     public bool TryReadParcel(HandoffId handoff, long offsetBytes, int maxBytes, out ReadOnlyMemory<byte> piece)
     {
         piece = default;
-        return _keys is not null && _keys.TryReadParcel(handoff, offsetBytes, maxBytes, out piece);
+        return _contents.Keys is not null && _contents.Keys.TryReadParcel(handoff, offsetBytes, maxBytes, out piece);
     }
 
     /// <summary>An immutable view of everything as it is now; written by another thread while applies go on here.</summary>
     /// <param name="configuration">The group's configuration at <see cref="Applied"/>, encoded; it travels with the state.</param>
     public ReplicatedStateCapture Capture(ReadOnlyMemory<byte> configuration)
     {
-        RequireSound();
+        _contents.RequireSound();
         return new ReplicatedStateCapture(
-            Definition, Applied, Digest, _sessions.Capture(), Definition.Verifier.Capture(_machine), _keys?.Capture(), _parts.Capture(), configuration)
-        { IsLogOnly = IsLogOnly, Fields = Definition.Verifier.Sample(_machine) };
+            Definition, Applied, Digest, _contents.Sessions.Capture(), Definition.Verifier.Capture(Machine), _contents.Keys?.Capture(),
+            _contents.Parts.Capture(), configuration)
+        { IsLogOnly = IsLogOnly, Fields = Definition.Verifier.Sample(Machine) };
     }
 
     /// <summary>Hashes the state here and now. It walks the whole state: for a large one, hash a capture on another thread.</summary>
@@ -256,245 +304,66 @@ public sealed partial class ReplicatedState
         return capture.ComputeHash();
     }
 
-    private void ApplyCommand(in ApplyContext context, in CommandView command, AppliedBatch results)
+    /// <summary>As <see cref="Capture"/>, for bytes that other replicas need not reproduce. They must be read whole.</summary>
+    internal ReplicatedStateCapture CaptureStrict(ReadOnlyMemory<byte> configuration)
     {
-        var place = new CommandPlace(context.Coordinate, context.Ordinal);
-        int start = results.Results.Count;
-        switch (command.Kind)
+        ReplicatedStateCapture capture = Capture(configuration);
+
+        // The built-in machines have formats of their own.
+        capture.IsStrict = !Definition.IsBuiltIn;
+        return capture;
+    }
+
+    /// <summary>As <see cref="CaptureStrict"/>, for <see cref="ReplicatedStateCapture.SaveTo"/>.</summary>
+    internal ReplicatedStateCapture CaptureSnapshot(ReadOnlyMemory<byte> configuration)
+    {
+        // The capture pins the database. Deletions that reached it later would free nothing in the merge that the checkpoint sets off.
+        Database?.WriteChanges();
+        ReplicatedStateCapture capture = CaptureStrict(configuration);
+        capture.Checkpoint = Database?.BeginCheckpoint();
+        return capture;
+    }
+
+    /// <summary>Why the log is a safer source of this state than a snapshot of it would be; null if it is not. A snapshot that is not needed should then be left out.</summary>
+    internal string? ReasonToReplay() => Queries.Mistake ?? (Definition.Verifier.DoubtAbout(Machine) is { } field
+        ? $"State machine '{Definition.Name}' may not restore {StateGraph.PathOf(field)}. Add it to Capture and Restore or, if it is a cache or rebuilt, mark it [NotState]."
+        : null);
+
+    /// <summary>Makes a state from a backup the first state of the restored group.</summary>
+    /// <param name="former">The incarnation that applied its entries.</param>
+    internal void BeginRestored(ConfigEpoch generation, GroupIncarnation former)
+    {
+        BeginIncarnation(generation, former);
+
+        // What has arrived of a handoff names the giver's former incarnation. The giver still has all of it.
+        _contents.Keys?.DropIncoming();
+    }
+
+    /// <summary>A restored Byzantine group counts its views anew. Its indexes go on, because versions and sessions are made of them.</summary>
+    internal void BeginRestored(LeaderEpoch firstView) => Applied = new Coordinate(Applied.Group, Applied.ConfigEpoch, firstView, Applied.Index);
+
+    /// <summary>The group begins anew after it lost its quorum, with the configuration of this epoch.</summary>
+    public void BeginAnew(ConfigEpoch generation) => _contents.Parts.Outbox.BeginAnew(generation);
+
+    /// <summary>After a restore or a forced recovery. The former incarnation may have delivered the effects of prepared transactions, so they keep their keys.</summary>
+    internal void BeginIncarnation(ConfigEpoch generation, GroupIncarnation former)
+    {
+        BeginAnew(generation);
+        (Machine as IRestoreAware)?.OnRestored(MachineVersion);
+        if (Transactions is { Prepared.Count: > 0 })
         {
-            case CommandKind.User when command.Session.IsNone:
-                CommandStatus status = TurnAway(context, command.Payload, results) ?? RunMachine(context, command.Payload, results);
-                results.Add(status, place, repeated: false, start);
-                break;
-            case CommandKind.User:
-                ApplyInSession(context, command, place, results);
-                break;
-            case CommandKind.OpenSession:
-                results.Add(OpenSession(command.Nonce, place, results), place, repeated: false, start);
-                break;
-            case CommandKind.CloseSession:
-                _sessions.Close(command.Session);
-                results.Add(CommandStatus.Applied, place, repeated: false, start);
-                break;
-            case CommandKind.KeepAlive:
-                bool alive = _sessions.KeepAlive(command.Session, command.CompletedThrough);
-                results.Add(alive ? CommandStatus.Applied : CommandStatus.SessionExpired, place, repeated: false, start);
-                break;
-            case CommandKind.HandOut or CommandKind.TakeIn or CommandKind.Release:
-                results.Add(ObeyHandoff(context, command, results), place, repeated: false, start);
-                break;
-            case CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish or CommandKind.Probe or CommandKind.Settle or CommandKind.Close or CommandKind.Conclude:
-                results.Add(CarryOut(context, command, results), place, repeated: false, start);
-                break;
-            case CommandKind.NoteTime or CommandKind.Quarantine:
-                RunDueWork(context);
-                results.Add(CommandStatus.Applied, place, repeated: false, start);
-                break;
-            case CommandKind.SettleOwed:
-                results.Add(SettleOwed(context, command.Payload), place, repeated: false, start);
-                break;
-            case CommandKind.TrackWrites:
-                results.Add(TrackWrites(command.Payload, results.Results), place, repeated: false, start);
-                break;
-            case CommandKind.RaiseVersion:
-                results.Add(RaiseVersion(command.Payload), place, repeated: false, start);
-                break;
-            case CommandKind.Outbox or CommandKind.ControlOutbox:
-                results.Add(ObeyOutboxOrder(context, command, results), place, repeated: false, start);
-                break;
-            default:
-                throw Broken("EntryDecodable", $"command {place} is of the unknown kind {(uint)command.Kind}");
+            _contents.Parts.Outbox.Inherit(Applied.Index, former);
         }
     }
 
-    private void ApplyInSession(in ApplyContext context, in CommandView command, CommandPlace place, AppliedBatch results)
+    /// <summary>Deletes the working files of a state that is no longer used. It does not block.</summary>
+    internal void Close() => Database?.Close();
+
+    private void RequireNext(Coordinate at)
     {
-        int start = results.Results.Count;
-        SessionAdmission admission = _sessions.Admit(command.Session, command.Sequence, command.CompletedThrough);
-
-        // A first result is given whoever owns or holds the key by now; only what would take effect here must be owned here. Neither a full window nor a session that
-        // is unknown here keeps anybody from learning that the key is elsewhere: where the key is, the session is, and it may be on its way to here.
-        bool isNew = admission.Decision == SessionDecision.Execute || admission.Status is CommandStatus.SessionWindowFull or CommandStatus.SessionExpired;
-        if (isNew && TurnAway(context, command.Payload, results) is { } elsewhere)
+        if (at.Group != Applied.Group || at.Index != Applied.Index.Next)
         {
-            if (admission.Decision == SessionDecision.Execute)
-            {
-                _sessions.Decline();
-            }
-
-            results.Add(elsewhere, place, repeated: false, start);
-            return;
+            throw _contents.Broken("ContiguousApply", $"entry {at} does not follow {Applied}");
         }
-
-        switch (admission.Decision)
-        {
-            case SessionDecision.Execute:
-                CommandStatus status = RunMachine(context, command.Payload, results);
-                _sessions.Record(command.Sequence, status, place, results.Results.WrittenSpan[start..]);
-                results.Add(status, place, repeated: false, start);
-                break;
-            case SessionDecision.Repeat:
-                bool fits = admission.Result.Length <= AppliedBatch.MaxResultBytes - start;
-                results.Results.Write(fits ? admission.Result : default);
-                results.Add(fits ? admission.Status : CommandStatus.ResultTooLarge, admission.AppliedAt, repeated: true, start);
-                break;
-            default:
-                results.Add(admission.Status, place, repeated: false, start);
-                break;
-        }
-    }
-
-    private CommandStatus OpenSession(SessionNonce nonce, CommandPlace place, AppliedBatch results)
-    {
-        SessionId session = _sessions.Open(nonce, place);
-        if (session.IsNone)
-        {
-            return CommandStatus.Malformed;
-        }
-
-        new SessionOpened(session, (uint)_sessions.Limits.WindowCommands, _sessions.Limits.IdleTimeoutMs).WriteTo(results.Results);
-        return CommandStatus.Applied;
-    }
-
-    /// <summary>Why the command takes no effect here now, with the result written; null when it does.</summary>
-    private CommandStatus? TurnAway(in ApplyContext context, ReadOnlySpan<byte> command, AppliedBatch results)
-    {
-        if (Outbox.IsFull)
-        {
-            return CommandStatus.OutboxFull;
-        }
-
-        bool hasLocks = _transactions is { Table.HasLocks: true };
-        if (_keys is null && !hasLocks)
-        {
-            return null;
-        }
-
-        try
-        {
-            return _keys?.Refuse(command, results.Results)
-                ?? (hasLocks && _transactions!.IsHeld(command, results.Results) ? CommandStatus.KeyLocked : null);
-        }
-        catch (Exception fault)
-        {
-            throw BrokenBy(fault, $"threw on the key of command {context.Coordinate}#{context.Ordinal}: ");
-        }
-    }
-
-    private CommandStatus ObeyHandoff(in ApplyContext context, in CommandView command, AppliedBatch results)
-    {
-        if (_keys is null)
-        {
-            results.Results.Write("The group belongs to no space, so no keys change hands here."u8);
-            return CommandStatus.Refused;
-        }
-
-        KeyOwnership before = _keys.Ownership;
-        HandoffAnswer? answer;
-        try
-        {
-            answer = command.Kind switch
-            {
-                CommandKind.HandOut when HandoffCodec.TryDecode(command.Payload, out HandOut? order) =>
-                    _keys.Obey(order, Applied.Group, context.Coordinate.ConfigEpoch, _sessions),
-                CommandKind.TakeIn when HandoffCodec.TryDecode(command.Payload, out TakeIn? order, out ReadOnlyMemory<byte> piece) =>
-                    _keys.Obey(order, piece.Span, Applied.Group, _sessions, isStrict: command.IsValidated),
-                CommandKind.Release when HandoffCodec.TryDecode(command.Payload, out Release? order) => _keys.Obey(order),
-                _ => null,
-            };
-        }
-        catch (InvalidDataException fault)
-        {
-            throw Broken("EntryDecodable", $"the parcel that command {context.Coordinate}#{context.Ordinal} completes cannot be read by this build: {fault}");
-        }
-        catch (Exception fault)
-        {
-            throw BrokenBy(fault, $"threw on handoff {context.Coordinate}#{context.Ordinal}: ");
-        }
-
-        if (!ReferenceEquals(before, _keys.Ownership))
-        {
-            RequireSupportedVersion();
-            _past.BeginAnew(_sessions.Time);
-            _parts.Writes.Restart(_sessions.Time);
-        }
-
-        results.Results.Write(answer is null ? "The order cannot be read."u8 : answer.Encode());
-        return answer is null ? CommandStatus.Refused : CommandStatus.Applied;
-    }
-
-    private CommandStatus CarryOut(in ApplyContext context, in CommandView command, AppliedBatch results)
-    {
-        if (Outbox.IsFull && command.Kind is (CommandKind.Execute or CommandKind.Prepare))
-        {
-            return CommandStatus.OutboxFull;
-        }
-
-        try
-        {
-            // A vote depends on the bytes of answers and results, so a transaction that release 0.1.0 logged must see the bytes that it saw then.
-            using var json = new PlainJsonScope(!command.IsValidated && _machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind));
-            using var lossy = new LossyEncodingScope(isActive: true);
-            int start = results.Results.Count;
-            CommandStatus status = OpenTransactions().Obey(context, command, _keys, _sessions, results.Results, _digester);
-            if (results.Results.Count <= AppliedBatch.MaxResultBytes)
-            {
-                return status;
-            }
-
-            results.Results.Truncate(start);
-            return CommandStatus.ResultTooLarge;
-        }
-        catch (Exception fault)
-        {
-            throw BrokenBy(fault, $"threw on transaction {context.Coordinate}#{context.Ordinal}: ");
-        }
-    }
-
-    private TransactionDesk OpenTransactions() =>
-        _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, _parts, TakeEffects);
-
-    private CommandStatus RunMachine(in ApplyContext context, ReadOnlySpan<byte> command, AppliedBatch results)
-    {
-        int start = results.Results.Count;
-        MachineOutcome outcome;
-        bool hasResult = true;
-        try
-        {
-            try
-            {
-                outcome = _machine.Apply(context.For(_machine), command, results.Results);
-            }
-            catch (UnencodableResultException lost)
-            {
-                (outcome, hasResult) = (MachineOutcome.Done, false);
-                results.Results.Truncate(start);
-                results.Results.Write(lost.Reason);
-            }
-
-            if (_parts.Outbox.Emitted.Emitted.Count > 0 && outcome == MachineOutcome.Done)
-            {
-                TakeEffects(context, command);
-            }
-
-            _parts.Outbox.Emitted.Clear();
-            if (!_parts.Writes.IsEmpty && outcome == MachineOutcome.Done)
-            {
-                RecordWrite(command);
-            }
-        }
-        catch (Exception fault)
-        {
-            throw BrokenBy(fault, $"threw on command {context.Coordinate}#{context.Ordinal}: ");
-        }
-
-        int room = Math.Min(_sessions.Limits.MaxResultBytes, AppliedBatch.MaxResultBytes - start);
-        if (results.Results.Count - start > room)
-        {
-            results.Results.Truncate(start);
-            return outcome == MachineOutcome.Done ? CommandStatus.ResultTooLarge : CommandStatus.Refused;
-        }
-
-        return !hasResult ? CommandStatus.ResultTooLarge : outcome == MachineOutcome.Done ? CommandStatus.Applied : CommandStatus.Refused;
     }
 }

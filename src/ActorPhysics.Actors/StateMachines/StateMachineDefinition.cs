@@ -15,6 +15,7 @@ public sealed class StateMachineDefinition
 {
     private readonly Func<IReplicatedStateMachine> _create;
     private readonly Lazy<bool> _isPartitioned;
+    private readonly Lazy<IConsumedMachine?> _consumed;
     private readonly Lazy<SnapshotVerifier> _verifier;
 
     /// <param name="name">1 to 64 of a-z, 0-9, '-' and '.', beginning with a letter.</param>
@@ -34,6 +35,7 @@ public sealed class StateMachineDefinition
         _create = create;
         FactoryToInspect = create;
         _isPartitioned = new Lazy<bool>(() => Create() is IPartitionedStateMachine);
+        _consumed = new Lazy<IConsumedMachine?>(() => create() as IConsumedMachine);
         _verifier = new Lazy<SnapshotVerifier>(() => new SnapshotVerifier(
             name, create, VerifiesSnapshots, VerifiesSnapshots && FactoryToInspect is { } factory ? InstanceIsolation.ObstacleIn(factory) : null)
         { ChecksFields = VerifiesSnapshots || CreateOnStore is not null });
@@ -69,6 +71,9 @@ public sealed class StateMachineDefinition
         get => field || Array.Exists(StateMachineRegistry.BuiltIns, builtIn => ReferenceEquals(builtIn._create, _create));
         init;
     }
+
+    /// <summary>Null unless the machine is built in, and has consumers. To a user's machine the same bytes could mean anything.</summary>
+    internal IConsumedMachine? Consumed => IsBuiltIn ? _consumed.Value : null;
 
     internal SnapshotVerifier Verifier => _verifier.Value;
 

@@ -52,7 +52,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     /// <summary>A new leader first applies an entry of its own epoch, so that it knows every settlement of the one before.</summary>
     private bool MayDeliver =>
-        _replica is { Role: LineRole.Leader, KeepsState: true, Engine.State.HasScheduler: true }
+        _replica is { Role: LineRole.Leader, KeepsState: true, Engine.State.Queues.AreStored: true }
             && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
 
     private EntityMachine Machine => _replica.Machine<EntityMachine>();

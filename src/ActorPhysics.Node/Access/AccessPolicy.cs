@@ -1,5 +1,4 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -7,7 +6,6 @@ using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Access;
@@ -46,10 +44,10 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
     public static AccessRule ReadsGroup => (policy, in request, group, _) =>
         request.Group == policy.ConfigGroup ? policy.RequireAnywhere(AccessRole.Read) : policy.RequireInGroup(AccessRole.Read, group);
 
-    public static AccessRule ReadsEntities => (policy, in _, _, _) => policy.Require(AccessRole.Read, EntityRequests.Name);
+    public static AccessRule InSpace(AccessRole role, string space) => (policy, in _, _, _) => policy.Require(role, space);
 
-    public static AccessRule ByEntityCall => (policy, in request, group, _) =>
-        policy.RequireInGroup(EntityRequests.IsRepair(request.Operation) ? AccessRole.Admin : AccessRole.Write, group);
+    public static AccessRule InGroup(Func<ReadOnlySpan<byte>, AccessRole> roleForOperation) =>
+        (policy, in request, group, _) => policy.RequireInGroup(roleForOperation(request.Operation), group);
 
     public static AccessRule ByCommand => (policy, in request, group, machine) =>
         !CommandView.TryRead(request.Operation, out CommandView command, out _) ? policy.Require(AccessRole.Admin)
@@ -72,10 +70,10 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         _ => AccessRole.Admin,
     };
 
-    private static bool IsConsumerCommand(in CommandView command) => command.Kind switch
+    private static bool IsConsumerCommand(in CommandView command, IConsumedMachine machine) => command.Kind switch
     {
         CommandKind.OpenSession or CommandKind.CloseSession or CommandKind.KeepAlive => true,
-        CommandKind.User => StreamRequests.IsConsumerCommand(command.Payload),
+        CommandKind.User => machine.IsConsumerCommand(command.Payload),
         _ => false,
     };
 
@@ -87,11 +85,16 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
             return null;
         }
 
-        // To another machine the same bytes could mean anything.
-        bool mayHoldStreams = group is null || (machine is { IsBuiltIn: true } && machine.Name == StreamMachine.Definition.Name);
-        return !mayHoldStreams || !IsConsumerCommand(command) ? denial
-            : RequireInGroup(AccessRole.Consume, group) is null ? null
-            : $"{denial} (a stream's consumer needs only the role consume)";
+        // A group that is not hosted here may have any machine.
+        IConsumedMachine? consumed = group is null
+            ? StateMachineRegistry.BuiltIns.Select(each => each.Consumed).FirstOrDefault(each => each is not null)
+            : machine?.Consumed;
+        if (consumed is null || !IsConsumerCommand(command, consumed))
+        {
+            return denial;
+        }
+
+        return RequireInGroup(AccessRole.Consume, group) is null ? null : $"{denial} (a stream's consumer needs only the role consume)";
     }
 
     private string? CheckConfigCommand(in CommandView command) => command.Kind switch

@@ -62,7 +62,8 @@ internal sealed class BftGroups(NodeCore node)
         && CommandView.TryRead(operation.Operation, out CommandView command, out _) && matches(command));
 
     private static bool MayGrow(BftDriver driver, SignedRequest request) => HasCommand(request, command =>
-        command.Kind is CommandKind.User or CommandKind.Execute && driver.Executor.State.Validate(command) is null && driver.Executor.State.MayGrow(command));
+        command.Kind is CommandKind.User or CommandKind.Execute
+            && driver.Executor.State.Commands.Validate(command) is null && driver.Executor.State.Commands.MayGrow(command));
 
     /// <returns>Null if the member took the request.</returns>
     private (ResponseOutcome Outcome, string Reason)? Submit(Requester requester, HostedBftMember member, SignedRequest request, RequestToken token)

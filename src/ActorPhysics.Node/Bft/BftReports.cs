@@ -39,7 +39,7 @@ internal static class BftReports
             Obstacle = state is { IsAdmitted: false, IsBarred: false } ? "it votes once a quorum of the members has told it what they hold of its key"
                 : driver is { IsImporting: true } ? "it serves once a quorum of the members has restored the same backup"
                 : "",
-            Warnings = [.. new[] { driver?.Executor.State.QueryMistake, driver?.SnapshotRefusal, fullOutbox }.OfType<string>()],
+            Warnings = [.. new[] { driver?.Executor.State.Queries.Mistake, driver?.SnapshotRefusal, fullOutbox }.OfType<string>()],
             SizeBytes = (ulong)(driver?.SizeBytes ?? 0),
             StateBytes = (ulong)member.StateBytes,
             QuotaReached = member.QuotaReached ?? "",

@@ -23,7 +23,7 @@ internal sealed partial class ReplicaWarnings(HostedGroup group)
         [
             // While the replica is halted, the reason of the halt says this, with the ways out.
             replica.Engine.Results?.Differed is { } differed && replica.Engine.Halt?.Difference is null ? Describe(differed) : null,
-            replica.Engine.State.QueryMistake,
+            replica.Engine.State.Queries.Mistake,
             _refusal is var (reason, through) && through == replica.Boundaries.SnapshotThrough ? reason : null,
             replica.Outbox.IsFull ? "Its outbox is full, so it refuses writes. 'actorphysics outbox' lists the effects that wait: mend their receiver." : null,
         ];
@@ -50,7 +50,7 @@ internal sealed partial class ReplicaWarnings(HostedGroup group)
             LogBadFork(group.Node.Logger, state.Definition.Name, problem);
         }
 
-        if (!_hasLoggedQuery && state.QueryMistake is { } mistake)
+        if (!_hasLoggedQuery && state.Queries.Mistake is { } mistake)
         {
             _hasLoggedQuery = true;
             LogQueryMistake(group.Node.Logger, group.Name, mistake);

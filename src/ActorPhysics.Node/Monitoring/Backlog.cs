@@ -26,7 +26,7 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
     /// <summary>Call it on the loop.</summary>
     public static Backlog Of(NodeCore node, ReplicaActor replica)
     {
-        if (!replica.Engine.State.CanHaveEffects)
+        if (!replica.Engine.State.Queues.CanHaveEffects)
         {
             return None;
         }

@@ -122,7 +122,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         {
             Activity = new((ulong)Commands, Traffic.Reads, Traffic.WriteLatency, backlog.Pending, backlog.Dead),
             BacklogNotices = actor.Role == LineRole.Leader
-                ? backlog.Notices(Node.Destinations, queue => actor.Engine.State.IsQueueFull(queue, Node.Capacity))
+                ? backlog.Notices(Node.Destinations, queue => actor.Engine.State.Queues.IsFull(queue, Node.Capacity))
                 : [],
             Divergence = Digests?.Difference?.ToString() ?? "",
             Warnings = Warnings.Read(actor),

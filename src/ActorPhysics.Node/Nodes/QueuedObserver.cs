@@ -3,7 +3,6 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Runtime;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Loops;
@@ -25,7 +24,7 @@ internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group
     public void Applied(int entries, int commands)
     {
         ReplicaActor replica = group.Actor!;
-        long owedRevision = (replica.Engine.State.Machine as EntityMachine)?.OwedRevision ?? 0;
+        long owedRevision = replica.Engine.State.Queues.StoredRevision;
         if (replica.Role == LineRole.Leader && (!ReferenceEquals(replica.Outbox, _outbox) || owedRevision != _owedRevision))
         {
             // Only effects are worth a pause of their own.

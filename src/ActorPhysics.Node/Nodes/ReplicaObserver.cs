@@ -2,7 +2,6 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Assignments;
@@ -109,7 +108,7 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
     private void UpdateLeaderTasks()
     {
         OutboxDesk? outboxes = node.Outboxes;
-        if (Actor.Engine.State.Machine is EntityMachine)
+        if (Actor.Engine.State.Queues.BelongToMachine)
         {
             outboxes = node.Entities?.Outboxes;
             node.Entities?.OnReplicaMoved(Actor);

@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Causal;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using static ActorPhysics.Hosting.Access.AccessPolicy;
 using static ActorPhysics.Hosting.Configuration.AccessRole;
@@ -17,9 +18,9 @@ internal static class RequestTable
         new(RequestKind.Read, ReadsGroup, ToReplica(Offer), IsRead: _ => true),
         new(RequestKind.AwaitChange, ReadsGroup, ToReplica(Offer)),
         new(RequestKind.ReadPosition, InCluster(Admin), ToReplica(Offer)),
-        new(RequestKind.Entity, ByEntityCall, ToReplica(OfferToEntity)),
+        new(RequestKind.Entity, InGroup(call => EntityRequests.IsRepair(call) ? Admin : Write), ToReplica(OfferToEntity)),
         new(RequestKind.EntitySchemas, Anywhere(Read), ToNode(AnswerSchemas)),
-        new(RequestKind.EntityActivity, ReadsEntities, ToNode(AnswerActivity)),
+        new(RequestKind.EntityActivity, InSpace(Read, EntityRequests.Name), ToNode(AnswerActivity)),
         new(RequestKind.WeakWrite, InGroup(Write), ToReplica(Offer)),
         new(RequestKind.WeakWriteQuery, Anywhere(Write), (node, _, in request, token) => node.Levels.QueryWeakWrite(request.Operation, token)),
         new(RequestKind.History, InGroup(Read), ToReplica(AnswerHistory)),

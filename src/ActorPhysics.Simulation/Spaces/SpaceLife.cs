@@ -85,7 +85,7 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
     {
         GroupConfiguration configuration = group.Observatory.Book.NewestOnTrunk.Configuration;
         return configuration.Stage == MembershipStage.Settled
-            && run.LeaderOf(group.Founding.Group) is { Actor.Engine.State.OwesNothing: true }
+            && run.LeaderOf(group.Founding.Group) is { Actor.Engine.State.Queues.AreEmpty: true }
             && MembersOf(group).Count() == configuration.Members.Length
             && MembersOf(group).All(replica => replica.Actor is { Role: not LineRole.Retired } actor && actor.Boundaries.Applied == group.Observatory.Trunk.End.Index);
     }

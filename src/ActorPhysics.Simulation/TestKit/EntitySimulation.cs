@@ -109,7 +109,7 @@ public sealed class EntitySimulation
         }
 
         private bool IsAtRest(SimulatedGroup group) =>
-            Run.LeaderOf(group.Founding.Group)?.Actor is { Engine.State.OwesNothing: true, Transactions: not { HasLocks: true } } leader
+            Run.LeaderOf(group.Founding.Group)?.Actor is { Engine.State.Queues.AreEmpty: true, Transactions: not { HasLocks: true } } leader
             && leader.Boundaries.Applied == leader.Boundaries.Appended;
     }
 }

@@ -41,8 +41,9 @@ public sealed class MixedBuildTests
         ReplicatedState leader = Shard<MemoNote, Sum>(1, KeyRange.All, version: 2).State;
         PartOrder order = TransactionReplica.Order(TransactionReplica.Id(1), 0, "x", [], [new TransactionCheck(WithNull, default)], WithNull);
 
-        CommandView plain = leader.ForLog(new CommandView { Payload = WithNull });
-        Assert.True(TransactionCodec.TryDecode(leader.ForLog(new CommandView { Kind = CommandKind.Execute, Payload = TransactionCodec.Encode(order) }).Payload, out PartOrder? part));
+        CommandView plain = leader.Commands.ForLog(new CommandView { Payload = WithNull });
+        CommandView logged = leader.Commands.ForLog(new CommandView { Kind = CommandKind.Execute, Payload = TransactionCodec.Encode(order) });
+        Assert.True(TransactionCodec.TryDecode(logged.Payload, out PartOrder? part));
 
         Assert.All(
             [plain.Payload.ToArray(), part.Commands[0].ToArray(), part.Checks[0].Query.ToArray()],
@@ -61,7 +62,7 @@ public sealed class MixedBuildTests
         old.State.Machine.Query(WithNull, answer);
         old.State.Machine.Apply(default, WithNull, result);
 
-        Assert.Equal($"{Refusal} OldNote has no member 'memo'.", old.State.Validate(new CommandView { Payload = WithNull }));
+        Assert.Equal($"{Refusal} OldNote has no member 'memo'.", old.State.Commands.Validate(new CommandView { Payload = WithNull }));
         Assert.Equal($"{Refusal} OldNote has no member 'memo'.", Encoding.UTF8.GetString(answer.WrittenSpan));
         Assert.Equal(Refusal, Encoding.UTF8.GetString(result.WrittenSpan));
     }
@@ -74,7 +75,7 @@ public sealed class MixedBuildTests
         HandOut order = giver.Order(1, ShardReplica.Range("m", null), taker, version: 2);
         giver.HandOut(order);
         var takeIn = new CommandView { Kind = CommandKind.TakeIn, Payload = HandoffCodec.Encode(giver.Carry(order), giver.Parcel(order)) };
-        taker.Apply(isOfThisRelease ? taker.State.ForLog(takeIn) : takeIn);
+        taker.Apply(isOfThisRelease ? taker.State.Commands.ForLog(takeIn) : takeIn);
         return taker;
     }
 

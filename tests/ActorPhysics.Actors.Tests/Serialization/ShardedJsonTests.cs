@@ -47,7 +47,7 @@ public sealed class ShardedJsonTests
         Assert.Equal(sum, _giver.Note("x", 0).Text);
     }
 
-    private string? Objection() => _giver.State.Validate(
+    private string? Objection() => _giver.State.Commands.Validate(
         new CommandView { Kind = CommandKind.HandOut, Payload = HandoffCodec.Encode(_giver.Order(1, ShardReplica.Range("m", null), _taker, version: 2)) });
 
     /// <summary>Sums by key. A negative operation stores an undeclared subclass.</summary>

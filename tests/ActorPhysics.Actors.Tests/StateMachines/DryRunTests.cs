@@ -29,11 +29,11 @@ public sealed class DryRunTests
     public void A_key_that_throws_matters_only_under_locks_and_halts_once_logged()
     {
         var command = new CommandView { Kind = CommandKind.User, Payload = "-1"u8 };
-        Assert.Null(_state.DryRun(command, out _));
+        Assert.Null(_state.Commands.DryRun(command, out _));
         Apply(command);
         Apply(Part(CommandKind.Prepare, name: 1, hasCheck: false));
 
-        Assert.Contains("negative", _state.DryRun(command, out _), StringComparison.Ordinal);
+        Assert.Contains("negative", _state.Commands.DryRun(command, out _), StringComparison.Ordinal);
         Assert.Throws<InvariantViolationException>(() => Apply(new CommandView { Kind = CommandKind.User, Payload = "-1"u8 }));
         Assert.NotNull(_state.FailedCommand);
     }
@@ -44,8 +44,9 @@ public sealed class DryRunTests
         Apply(Part(CommandKind.Execute, name: 1));
         Apply(new CommandView { Kind = CommandKind.User, Payload = "0"u8 });
 
-        Assert.Null(_state.DryRun(Part(CommandKind.Execute, name: 1), out _));
-        Assert.Contains(nameof(DivideByZeroException), _state.DryRun(Part(CommandKind.Execute, name: 2), out bool isUndecided), StringComparison.Ordinal);
+        Assert.Null(_state.Commands.DryRun(Part(CommandKind.Execute, name: 1), out _));
+        string? failure = _state.Commands.DryRun(Part(CommandKind.Execute, name: 2), out bool isUndecided);
+        Assert.Contains(nameof(DivideByZeroException), failure, StringComparison.Ordinal);
         Assert.False(isUndecided);
         Assert.Throws<InvariantViolationException>(() => Apply(Part(CommandKind.Execute, name: 2)));
         Assert.NotNull(_state.FailedCommand);
@@ -57,7 +58,7 @@ public sealed class DryRunTests
         Apply(new CommandView { Kind = CommandKind.User, Payload = "0"u8 });
         Apply(Part(CommandKind.Prepare, name: 1, hasCheck: false));
 
-        Assert.NotNull(_state.DryRun(Part(CommandKind.Execute, name: 2), out bool isUndecided));
+        Assert.NotNull(_state.Commands.DryRun(Part(CommandKind.Execute, name: 2), out bool isUndecided));
         Assert.True(isUndecided);
     }
 

@@ -144,7 +144,7 @@ public sealed class StreamMachineTests
         ulong lost = Ask(new() { ReadClock = true }).Clock;
 
         _machine = restored;
-        _machine.NoteLoss();
+        _machine.OnRestored(LostClocks.Version);
         Apply(Append("s", 2));
 
         ClockGap gap = Assert.Single(Ask(new() { ReadClock = true }).Lost.Gaps);
@@ -247,8 +247,8 @@ public sealed class StreamMachineTests
     public void Lost_clocks_follow_a_split_and_after_a_merge_include_none_that_either_shard_used(bool mergesIntoNewShard)
     {
         Apply(Append("a", 1));
-        _machine.NoteLoss();
-        _machine.NoteLoss();
+        _machine.OnRestored(LostClocks.Version);
+        _machine.OnRestored(LostClocks.Version);
         (StreamMachine old, StreamMachine fresh) = (_machine, new StreamMachine(new StateStore()));
         Move(old, fresh, KeyRange.TryCreate(KeyPoint.At(new SpaceKey([.. "b"u8])), null)!.Value);
         _nowMs = 5000;
@@ -259,7 +259,7 @@ public sealed class StreamMachineTests
         Assert.Equal([(1000ul, 3000ul)], GapsMs());
 
         // Only this shard is recovered, and the other has used some of the clocks since.
-        fresh.NoteLoss();
+        fresh.OnRestored(LostClocks.Version);
         _machine = mergesIntoNewShard ? fresh : old;
         Move(mergesIntoNewShard ? old : fresh, _machine, KeyRange.All);
         _nowMs = 9000;

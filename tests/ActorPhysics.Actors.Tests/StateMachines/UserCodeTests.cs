@@ -75,7 +75,7 @@ public sealed class UserCodeTests
         Add("Quota");
 
         Assert.Null(State.SizeBytes);
-        Assert.True(State.MayGrow(new CommandView { Payload = "apple"u8 }));
+        Assert.True(State.Commands.MayGrow(new CommandView { Payload = "apple"u8 }));
     }
 
     [Fact]
@@ -99,10 +99,10 @@ public sealed class UserCodeTests
             Payload = TransactionCodec.Encode(TransactionReplica.Order(TransactionReplica.Id(1), 0, "a", [], [], "a"u8.ToArray(), "b"u8.ToArray())),
         };
         Add("Fork");
-        Assert.Null(State.DryRun(part, out _));
+        Assert.Null(State.Commands.DryRun(part, out _));
 
         Add("Capture");
-        Assert.Contains("needs a copy of the state", State.DryRun(part, out _), StringComparison.Ordinal);
+        Assert.Contains("needs a copy of the state", State.Commands.DryRun(part, out _), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -114,7 +114,7 @@ public sealed class UserCodeTests
         Add(word);
         byte[] order = HandoffCodec.Encode(_replica.Shard.Order(1, KeyRange.All, new TransactionReplica(2).Shard, version: 2));
 
-        Assert.Equal(reason, State.Validate(new CommandView { Kind = CommandKind.HandOut, Payload = order })?.Split(": ")[^1]);
+        Assert.Equal(reason, State.Commands.Validate(new CommandView { Kind = CommandKind.HandOut, Payload = order })?.Split(": ")[^1]);
         Assert.Equal(word, All());
     }
 

@@ -169,7 +169,7 @@ public sealed class FairnessTests
         };
         byte[] command = _shard.RequestOf("order/b", outcome).ToByteArray();
 
-        Assert.Equal(expected, _shard.State.FullQueueOf(new CommandView { Kind = CommandKind.User, Payload = command }, _shard));
+        Assert.Equal(expected, _shard.State.Queues.FullQueueOf(new CommandView { Kind = CommandKind.User, Payload = command }, _shard));
     }
 
     [Theory]

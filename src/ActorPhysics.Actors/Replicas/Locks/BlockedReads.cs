@@ -58,7 +58,8 @@ internal sealed class BlockedReads(ReplicaPorts ports, LineReplica replica)
         {
             Blocked blocked = _reads.Dequeue();
             answer.Clear();
-            QueryOutcome outcome = state.Query(blocked.Read.Query.Span, blocked.Read.Scope, answer, isLinearizable: !state.HasOutwaitedLocks(blocked.Read.Query.Span, blocked.Frontier.Index));
+            bool hasOutwaited = state.Queries.HasOutwaitedLocks(blocked.Read.Query.Span, blocked.Frontier.Index);
+            QueryOutcome outcome = state.Query(blocked.Read.Query.Span, blocked.Read.Scope, answer, isLinearizable: !hasOutwaited);
             if (!blocked.LeaseEnd.IsNever && !HoldsLeaseFor(blocked))
             {
                 ports.Replies.Refused(blocked.Read.Request, Refusal.NoLease, default, "the lease ended while the read waited for a lock");

@@ -1,6 +1,5 @@
 using System.Buffers;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -121,7 +120,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
     /// <summary>Drains the shared keys that a blocked read needs.</summary>
     public void DrainFor(ReadOnlySpan<byte> query)
     {
-        if (engine.State.Machine is not KvMachine machine)
+        if (engine.State.Machine is not IKeySharingMachine machine)
         {
             return;
         }
@@ -173,7 +172,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
     {
         if (command.Kind == CommandKind.User)
         {
-            return engine.State.KeysOf(command.Payload) is { } key ? new LockRequest(command.Kind, default, key, _arrivals++) : null;
+            return engine.State.Commands.KeysOf(command.Payload) is { } key ? new LockRequest(command.Kind, default, key, _arrivals++) : null;
         }
 
         if (!CommandValidation.HasPayloads(command.Kind) || !TransactionCodec.TryDecode(command.Payload, out PartOrder? part)
@@ -183,7 +182,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
         }
 
         LockRequest? waiting = _waitingParts.GetValueOrDefault(part.Id);
-        if (engine.State.KeysOf(part, command.SharesKeys) is not PartKeys keys)
+        if (engine.State.Commands.KeysOf(part, command.SharesKeys) is not PartKeys keys)
         {
             return waiting;
         }
@@ -304,7 +303,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
             }
         }
 
-        if (!isBlocked && waiter.HasChecks && engine.State.IsWriteLocked(waiter.UnsharedKeys))
+        if (!isBlocked && waiter.HasChecks && engine.State.Commands.IsWriteLocked(waiter.UnsharedKeys))
         {
             // The dry run of its checks must see what the last holder wrote. Look again after the next batch.
             _changed.UnionWith(waiter.Keys);
@@ -381,7 +380,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
         waiter.Command = null;
         _waitingBytes -= encoded.Length;
         _ = CommandView.TryRead(encoded, out CommandView command, out _);
-        if (waiter.HasChecks && engine.Halt is null && engine.State.DryRun(command, out _) is { } failure)
+        if (waiter.HasChecks && engine.Halt is null && engine.State.Commands.DryRun(command, out _) is { } failure)
         {
             // The retry is validated like any new command.
             ports.Replies.Refused(waiter.Token, Refusal.Overloaded, default, failure);

@@ -180,7 +180,7 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
                 bool splits = !new EntryDigest(own).HasOutcomesOf(theirs) && HasVote(entry);
                 if (first is null || (splits && !first.SplitsTransaction))
                 {
-                    string types = state.CommandTypesIn(entry.Commands.Span);
+                    string types = state.Commands.TypesIn(entry.Commands.Span);
                     first = new Difference(theirs.Entry, $"this build gives other {what} for entry {theirs.Entry.Value} ({types}) than the log records") { SplitsTransaction = splits };
                 }
             }

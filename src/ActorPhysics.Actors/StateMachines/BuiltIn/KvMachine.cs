@@ -1,7 +1,10 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Collections.Immutable;
 using System.Text;
+using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Actors.StateMachines.BuiltIn;
@@ -10,7 +13,7 @@ namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 /// The built-in ordered key-value map: put, get, delete, compare-and-set, add, range; each key with the version of its last write.
 /// <para>A key that came from another group keeps the version that it had there: versions of one key rise within a group, not across groups.</para>
 /// </summary>
-internal sealed class KvMachine(KvMap map) : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, ICanonicalState, IQuotaAware<ReadOnlySpan<byte>>
+internal sealed class KvMachine(KvMap map) : IKeySharingMachine, IPayloadValidator, ICanonicalState, IQuotaAware<ReadOnlySpan<byte>>
 {
     private const int LongestNumberBytes = 20;
 
@@ -133,7 +136,8 @@ internal sealed class KvMachine(KvMap map) : IPartitionedStateMachine, ITransact
         return count > 1 && CountTo(range, count / 2, out byte[]? key) > 0 && key is not null ? new SpaceKey([.. key]) : null;
     }
 
-    /// <summary>The number that an add would find under the key; null if the value is no number.</summary>
+    public ImmutableArray<SharedAdd> SharedAddsOf(PartOrder order, SpaceKey[] written, SpaceKey[] read) => KvSharedAdds.Of(order, written, read);
+
     public long? NumberAt(ReadOnlySpan<byte> key) =>
         !map.TryGet(key, out _, out ReadOnlySpan<byte> value) ? 0 : KvRequest.TryReadNumber(value, out long number) ? number : null;
 

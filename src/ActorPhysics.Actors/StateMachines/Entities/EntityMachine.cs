@@ -14,12 +14,13 @@ namespace ActorPhysics.Actors.StateMachines.Entities;
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
 internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = null)
     : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
-        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine
+        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware
 {
     private const int TimersPerEntry = 256;
 
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
     private EntityTables? _tables;
+    private StoredQueues? _queues;
     private long _formerRevisions;
 
     public static StateMachineDefinition Definition { get; } =
@@ -132,12 +133,18 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         Tables.Save();
     }
 
-    /// <summary>The state comes from a backup or a forced recovery, so a former cluster may have done what it owes.</summary>
-    public void NoteRestore()
+    /// <summary>A former cluster may have done what the shard owes.</summary>
+    public void OnRestored(int machineVersion)
     {
-        HeadStart.NoteRestore(Tables);
-        Tables.Save();
+        if (machineVersion >= EntityRequests.SchedulerVersion)
+        {
+            HeadStart.NoteRestore(Tables);
+            Tables.Save();
+        }
     }
+
+    public IStoredQueues? QueuesAt(int machineVersion) =>
+        machineVersion >= EntityRequests.SchedulerVersion ? _queues ??= new StoredQueues(this) : null;
 
     /// <summary>Before version 3, due timers go through the group's outbox.</summary>
     public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now)

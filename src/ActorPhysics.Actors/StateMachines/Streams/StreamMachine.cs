@@ -11,12 +11,15 @@ namespace ActorPhysics.Actors.StateMachines.Streams;
 
 /// <summary>The built-in machine <c>stream</c>: append-only streams of events, sharded by name. See docs/design/streams.md.</summary>
 internal sealed class StreamMachine(StateStore store)
-    : IPartitionedStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState
+    : IPartitionedStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>,
+        ITimedMachine, ICanonicalState, IRestoreAware, IConsumedMachine, IAppendOnlyMachine
 {
     // Caches a little of the store, so it is dropped whenever keys arrive or leave in bulk.
     private StreamCommands? _commands;
 
     public static StateMachineDefinition Definition { get; } = StateMachineDefinition.OnStore("stream", StreamRequests.BlobEpochVersion, store => new StreamMachine(store));
+
+    public string TransactionRefusal => "Streams take no part in transactions; one append is atomic.";
 
     public long? SizeBytes => store.SizeBytes;
 
@@ -76,8 +79,16 @@ internal sealed class StreamMachine(StateStore store)
             _ => false,
         };
 
-    /// <summary>After a restore or a forced recovery: readers may have seen events that followed this state.</summary>
-    public void NoteLoss() => Commands.Tables.Lost.OpenAfter(Commands.Tables.Clock);
+    /// <summary>Readers may have seen events that followed this state.</summary>
+    public void OnRestored(int machineVersion)
+    {
+        if (machineVersion >= LostClocks.Version)
+        {
+            Commands.Tables.Lost.OpenAfter(Commands.Tables.Clock);
+        }
+    }
+
+    public bool IsConsumerCommand(ReadOnlySpan<byte> command) => StreamRequests.IsConsumerCommand(command);
 
     public IStateCapture Capture() => store.Capture();
 

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Transactions;
@@ -80,14 +79,15 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
             read[i] = new SpaceKey([.. key]);
         }
 
-        ImmutableArray<SharedAdd> shared = sharesKeys && machine is KvMachine ? KeySharing.AddsOf(order, written, read) : [];
+        ImmutableArray<SharedAdd> shared = sharesKeys && machine is IKeySharingMachine sharing ? sharing.SharedAddsOf(order, written, read) : [];
         ImmutableArray<SpaceKey> changed = Distinct(written);
         keys = new PartKeys(changed, read.Length == 0 ? [] : Without(changed, Distinct(read))) { Shared = shared };
         return null;
     }
 
     /// <summary>Whether an add may join those that share its key.</summary>
-    public bool Fits(SharedAdd add, IList<SharedAdd> others) => ((KvMachine)machine).NumberAt(add.Key.Bytes) is { } value && SharedAdd.AllFit(value, [add, .. others]);
+    public bool Fits(SharedAdd add, IList<SharedAdd> others) =>
+        ((IKeySharingMachine)machine).NumberAt(add.Key.Bytes) is { } value && SharedAdd.AllFit(value, [add, .. others]);
 
     private static ImmutableArray<SpaceKey> Without(ImmutableArray<SpaceKey> changed, ImmutableArray<SpaceKey> keys) => keys.RemoveAll(key => changed.BinarySearch(key) >= 0);
 

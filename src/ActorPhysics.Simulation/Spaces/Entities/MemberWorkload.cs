@@ -91,7 +91,7 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
 
     private bool IsAtRest(SimulatedGroup group) =>
         Run.LeaderOf(group.Founding.Group)?.Actor is { } leader
-            && (leader.Engine.State.Machine is not EntityMachine || leader.Engine.State.OwesNothing);
+            && (leader.Engine.State.Machine is not EntityMachine || leader.Engine.State.Queues.AreEmpty);
 
     private EntityClient MaybeRemote(EntityClient client) => Random.OneIn(2) ? EntityClient.Remote(client.Caller.Client) : client;
 

@@ -74,14 +74,14 @@ internal sealed class LoneReplica(ReplicatedState state)
     {
         using var answer = new PooledBuffer();
         state.Query(query.Payload, scope: null, answer);
-        return state.QueryMistake;
+        return state.Queries.Mistake;
     }
 
     /// <summary>Why a leader would not log the command; null if it would.</summary>
     public string? Refuse(CommandKind kind, byte[] payload)
     {
         var command = new CommandView { Kind = kind, Payload = payload };
-        return state.Validate(command) ?? state.DryRun(command, out _);
+        return state.Commands.Validate(command) ?? state.Commands.DryRun(command, out _);
     }
 
     /// <summary>A snapshot, verified as a node verifies it.</summary>

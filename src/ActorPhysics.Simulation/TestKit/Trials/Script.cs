@@ -41,7 +41,7 @@ internal sealed record Script(ImmutableArray<DrawnOperation> Commands, Immutable
     public static int? VersionOf(ReplicatedState leader, DrawnOperation command)
     {
         var view = new CommandView { Payload = command.Payload };
-        return leader.Validate(view) is null ? leader.VersionOf(view) : null;
+        return leader.Commands.Validate(view) is null ? leader.Commands.VersionOf(view) : null;
     }
 
     /// <summary>The commands that a leader logs, in a group that goes through every version up to the machine's.</summary>

@@ -70,7 +70,7 @@ public sealed class FieldCheckTests
 
         Assert.Null(subject.SnapshotRefusal());
         Assert.Null(Used(Subject.Of(machine, isVerified: false)).SnapshotRefusal());
-        Assert.Null(subject.State.QueryMistake);
+        Assert.Null(subject.State.Queries.Mistake);
         Assert.Equal(isDoubtful, subject.State.ReasonToReplay() is not null);
     }
 
@@ -81,11 +81,11 @@ public sealed class FieldCheckTests
     {
         Subject subject = Subject.Of(machine).Pay("a", 5);
         Assert.All(Enumerable.Range(0, harmless), _ => Assert.Equal("5", subject.Ask("a")));
-        Assert.Null(subject.State.QueryMistake);
+        Assert.Null(subject.State.Queries.Mistake);
 
         subject.Ask("unknown");
 
-        Assert.Contains(field, subject.State.QueryMistake, StringComparison.Ordinal);
+        Assert.Contains(field, subject.State.Queries.Mistake, StringComparison.Ordinal);
         Assert.NotNull(subject.State.ReasonToReplay());
     }
 
@@ -96,7 +96,7 @@ public sealed class FieldCheckTests
 
         subject.Ask("write");
 
-        Assert.Contains("KeepsAFieldBesideItsStore.store", subject.State.QueryMistake, StringComparison.Ordinal);
+        Assert.Contains("KeepsAFieldBesideItsStore.store", subject.State.Queries.Mistake, StringComparison.Ordinal);
     }
 
     private static Subject Used(Subject subject)

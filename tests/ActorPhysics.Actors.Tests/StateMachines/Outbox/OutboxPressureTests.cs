@@ -36,7 +36,7 @@ public sealed class OutboxPressureTests : INodeCapacity
 
     private static CommandView CommandOf(string type) => new() { Payload = Encoding.UTF8.GetBytes($$"""{"$type":"{{type}}"}""") };
 
-    private string? FullQueueOf(string type) => _group.State.FullQueueOf(CommandOf(type), this);
+    private string? FullQueueOf(string type) => _group.State.Queues.FullQueueOf(CommandOf(type), this);
 
     /// <summary>Returns how many commands a leader would have logged.</summary>
     private int Fill(string type)

@@ -18,6 +18,8 @@ internal sealed class OwingMachine : IReplicatedStateMachine, IOwingMachine
 
     public static StateMachineDefinition Definition { get; } = new("owing", version: 1, () => new OwingMachine());
 
+    public long OwedRevision => 0;
+
     public List<OutboundEffect> Pending { get; } = [];
 
     public SortedDictionary<EffectId, DeadEffect> Dead { get; } = [];
@@ -35,6 +37,8 @@ internal sealed class OwingMachine : IReplicatedStateMachine, IOwingMachine
     public IStateCapture Capture() => StateCapture.Json(0);
 
     public void Restore(Stream snapshot) => StateCapture.ReadJson<int>(snapshot);
+
+    public IStoredQueues? QueuesAt(int machineVersion) => null;
 
     public IReadOnlyList<QueueStatus> ReadQueues(LogTime now) => HasFailingDisk
         ? throw new InvariantViolationException("StoreUsable", "the disk fails")

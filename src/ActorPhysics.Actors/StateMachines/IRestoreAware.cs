@@ -1,0 +1,8 @@
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>A machine that must know when its history may have gone further elsewhere.</summary>
+internal interface IRestoreAware
+{
+    /// <summary>The state comes from a backup or a forced recovery, and is the first of a new incarnation.</summary>
+    void OnRestored(int machineVersion);
+}

@@ -1,0 +1,14 @@
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>The queues of an <see cref="IOwingMachine"/>. See docs/design/scheduler.md.</summary>
+internal interface IStoredQueues : IWorkQueues
+{
+    /// <summary>Applies what the leader says of its attempts.</summary>
+    void Settle(in ApplyContext context, Settlements settlements);
+
+    /// <summary>Takes over what an earlier version of the machine left in the group's outbox.</summary>
+    void Adopt(in ApplyContext context, OutboxState outbox);
+}
