@@ -5,7 +5,7 @@ namespace ActorPhysics.Architecture.Tests;
 /// <summary>The engine asks a machine through small interfaces, and knows none by name. The config group's machine is a part of the engine.</summary>
 public sealed partial class EngineRuleTests
 {
-    private static readonly string[] Machines = ["StateMachines/BuiltIn/", "StateMachines/Streams/", "StateMachines/Entities/"];
+    private static readonly string[] Machines = ["StateMachines/BuiltIn/", "StateMachines/Streams/"];
 
     // The list of the built-in machines, and what reports on streams to operators.
     private static readonly string[] Exceptions = ["StateMachineRegistry.cs", "DesignCard.cs", "ConsumerLags.cs"];

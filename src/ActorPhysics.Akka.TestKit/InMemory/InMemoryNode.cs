@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Hosting.Nodes;
 using Akka.Actor;
 using Akka.Hosting;

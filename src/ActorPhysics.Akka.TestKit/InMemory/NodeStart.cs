@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;

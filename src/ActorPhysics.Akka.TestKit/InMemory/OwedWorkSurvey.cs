@@ -1,9 +1,8 @@
 using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;

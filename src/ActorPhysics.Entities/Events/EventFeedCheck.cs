@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;

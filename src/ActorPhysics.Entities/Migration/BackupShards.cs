@@ -1,8 +1,8 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Backup;

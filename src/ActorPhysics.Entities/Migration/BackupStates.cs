@@ -1,5 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

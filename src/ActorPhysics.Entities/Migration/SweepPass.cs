@@ -1,6 +1,6 @@
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Commands;

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using Google.Protobuf;
 

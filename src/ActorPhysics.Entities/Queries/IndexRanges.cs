@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

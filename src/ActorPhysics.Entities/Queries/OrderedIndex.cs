@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text;
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;

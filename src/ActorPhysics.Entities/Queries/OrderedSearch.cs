@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;

@@ -1,6 +1,6 @@
 using System.Linq.Expressions;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -1,8 +1,8 @@
 using System.IO.Hashing;
 using System.Text;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;

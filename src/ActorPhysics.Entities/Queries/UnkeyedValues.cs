@@ -1,5 +1,5 @@
 using System.Text.Json;
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines.Json;

@@ -1,11 +1,11 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Capacity;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,8 +1,8 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;

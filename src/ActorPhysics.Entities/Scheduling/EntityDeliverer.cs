@@ -1,9 +1,10 @@
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;

@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Scheduling;

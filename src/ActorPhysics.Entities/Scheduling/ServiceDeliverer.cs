@@ -1,11 +1,11 @@
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;

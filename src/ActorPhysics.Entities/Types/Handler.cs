@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Clocks;
 
 namespace ActorPhysics.Protocol.Bft;
 

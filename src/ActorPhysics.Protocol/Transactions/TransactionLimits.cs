@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Protocol.Clocks;
 
 namespace ActorPhysics.Protocol.Transactions;
 

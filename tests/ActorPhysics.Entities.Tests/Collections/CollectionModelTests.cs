@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;

@@ -1,5 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;

@@ -1,5 +1,5 @@
 using System.Text;
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 
 namespace ActorPhysics.Entities.Tests.Patches;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;

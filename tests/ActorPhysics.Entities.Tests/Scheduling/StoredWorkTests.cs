@@ -1,8 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;

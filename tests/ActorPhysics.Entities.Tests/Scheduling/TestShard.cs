@@ -1,10 +1,9 @@
 using System.Text;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;

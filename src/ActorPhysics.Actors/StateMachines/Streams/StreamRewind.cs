@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;

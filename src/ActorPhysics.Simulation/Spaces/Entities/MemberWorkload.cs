@@ -1,10 +1,10 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;

@@ -1,0 +1,281 @@
+using System.Buffers;
+using System.Text;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
+internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = null)
+    : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
+        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware
+{
+    private const int TimersPerEntry = 256;
+
+    // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
+    private EntityTables? _tables;
+    private StoredQueues? _queues;
+    private long _formerRevisions;
+
+    public static StateMachineDefinition Definition { get; } =
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.ErasureMarkVersion, store => new EntityMachine(store));
+
+    public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
+
+    public long? SizeBytes => store.SizeBytes;
+
+    /// <inheritdoc cref="Lanes.Revision"/>
+    public long OwedRevision => _formerRevisions + (_tables?.Lanes.Revision ?? 0);
+
+    public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty && !HeadStart.AwaitsTime(Tables)
+        && Tables.DroppedCollections.Earliest == ulong.MaxValue && Tables.Erasures.Earliest == ulong.MaxValue
+        ? new LogTime(Math.Min(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest), ClockReturn.CheckTime(Tables.Catalog)))
+        : default;
+
+    /// <summary>
+    /// The horizon takes a jump of the clock for an outage, so a test would never see an idempotency key expire. With a test's clock, in Unix
+    /// milliseconds, keys expire by that instead. Replicas would disagree about it, so it is only for a sole node in memory.
+    /// </summary>
+    public static StateMachineDefinition OnTestClock(Func<ulong> clock) =>
+        new(Definition.Name, Definition.Version, () => new EntityMachine(new StateStore(), clock))
+        {
+            CreateOnStore = store => new EntityMachine(store, clock),
+            VerifiesSnapshots = false,
+            IsBuiltIn = true,
+        };
+
+    public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+    {
+        if (!EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request)
+            || context.MachineVersion < EntityRequests.VersionOf(request))
+        {
+            return Refused(result);
+        }
+
+        Verdict verdict = request switch
+        {
+            { Commit: { } commit } => EntityCommands.Commit(Tables, context, request.Key, commit),
+            { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
+            _ => EntityCommands.Answer(Tables, context, request.Key, request.Answer),
+        };
+        return verdict == Verdict.Unspecified ? Refused(result) : Done(verdict, result);
+    }
+
+    public int VersionOfCommand(ReadOnlySpan<byte> command) =>
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) ? EntityRequests.VersionOf(request) : 1;
+
+    public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
+    {
+        if (!EntityRequests.TryRead(query, isQuery: true, out EntityRequest? request))
+        {
+            return Refused(answer);
+        }
+
+        if (request.Check is { } commit)
+        {
+            return Done(EntityCommands.Check(Tables, request.Key.Span, Tables.Rows.ReadHead(request.Key.Span), commit), answer);
+        }
+
+        EntityQueries.Answer(Tables, request).WriteTo(answer);
+        return MachineOutcome.Done;
+    }
+
+    public void OnTime(LogTime now)
+    {
+        if (IndexRows.NextToBuild(Tables) is { } index)
+        {
+            IndexRows.BuildStep(Tables, index);
+            Tables.Save();
+        }
+    }
+
+    public void OnEntryOfTime(in ApplyContext context)
+    {
+        if (Tables.Catalog is { RepairFrom.IsEmpty: false } or { OpenRewinds.Count: > 0 })
+        {
+            ClockReturn.Observe(Tables, context.Time);
+            ClockRepair.Step(Tables, context);
+            Tables.Save();
+        }
+
+        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        {
+            if (HeadStart.AwaitsTime(Tables))
+            {
+                Tables.ChangeCatalog().RestoredAt = context.Time.UnixMilliseconds;
+            }
+
+            if (Tables.DroppedCollections.Earliest != ulong.MaxValue)
+            {
+                ItemRows.SweepStep(Tables);
+            }
+
+            if (Tables.Erasures.Earliest != ulong.MaxValue)
+            {
+                Erasures.Step(Tables);
+            }
+
+            TimerFirings.FireDue(Tables, context, TimersPerEntry);
+            Sends.EndOverdueCalls(Tables, context, TimersPerEntry);
+            Tables.Save();
+        }
+    }
+
+    public void OnTimeRewound(LogTime now)
+    {
+        Tables.Rewind(now);
+        Tables.Save();
+    }
+
+    /// <summary>A former cluster may have done what the shard owes.</summary>
+    public void OnRestored(int machineVersion)
+    {
+        if (machineVersion >= EntityRequests.SchedulerVersion)
+        {
+            HeadStart.NoteRestore(Tables);
+            Tables.Save();
+        }
+    }
+
+    public IStoredQueues? QueuesAt(int machineVersion) =>
+        machineVersion >= EntityRequests.SchedulerVersion ? _queues ??= new StoredQueues(this) : null;
+
+    /// <summary>Before version 3, due timers go through the group's outbox.</summary>
+    public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now)
+    {
+        List<(SpaceKey, EmittedEffect)> fired = [];
+        foreach (byte[] due in Tables.DueTimers.TakeThrough(now.UnixMilliseconds, TimersPerEntry))
+        {
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
+            TimerRow timer = TimerRows.FindDue(Tables, due);
+            TimerRows.MarkFired(Tables, entity, timer);
+            fired.Add((new SpaceKey([.. entity]), new EmittedEffect(Queues.Messages, "", TimerRows.CallOf(entity, timer).ToByteArray())));
+        }
+
+        Tables.Save();
+        return fired;
+    }
+
+    public IReadOnlyList<QueueStatus> ReadQueues(LogTime now) => OwedListing.ReadQueues(Tables, now);
+
+    public IEnumerable<OutboundEffect> ReadPending(string queue) => OwedListing.ReadPending(Tables, queue);
+
+    public IEnumerable<DeadEffect> ReadDead() => OwedListing.ReadDead(Tables);
+
+    public DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now) =>
+        DeadLetters.Change(Tables, new ApplyContext(Coordinate: default, Ordinal: default, now), filter, action, after);
+
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => EntityRequests.TryRead(command, isQuery: false, out _) ? null : EntityRequests.Malformed;
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => EntityRequests.TryRead(query, isQuery: true, out _) ? null : EntityRequests.Malformed;
+
+    public bool TryGetKey(ReadOnlySpan<byte> command, out ReadOnlySpan<byte> key) => EntityRequests.TryGetKey(command, out key);
+
+    public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => EntityRequests.TryGetKey(query, out key);
+
+    /// <summary>Under a quota, entities can still shrink, expire and be deleted, and a backlog is worked off.</summary>
+    public bool MayGrow(ReadOnlySpan<byte> command) =>
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
+        && commit.Outcomes.Any(outcome => Backpressure.MayGrow(outcome, Tables.RowOf(request.Key.Span).State.Length));
+
+    public IReplicatedStateMachine Fork()
+    {
+        StateStore fork = store.Fork();
+        return new EntityMachine(fork, testClock) { _tables = new EntityTables(fork, Tables) { TestClock = testClock } };
+    }
+
+    public string? ObjectionIn(ReadOnlySpan<byte> command, ReadOnlySpan<byte> result) => result is [(byte)Verdict.Done] ? null : "The entity has changed.";
+
+    public bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key) =>
+        EntityRequests.TryRead(query, isQuery: true, out EntityRequest? request) && request.Scan is { PassesLocks: false } scan && key.StartsWith(scan.Prefix.Span);
+
+    bool ITransactionalStateMachine.PassesLaterLocks(ReadOnlySpan<byte> query) => !TryGetQueryKey(query, out _);
+
+    public IStateCapture Capture() => store.Capture();
+
+    public void Restore(Stream snapshot)
+    {
+        store.Restore(snapshot);
+        DropTables();
+    }
+
+    public IStateCapture Partition(KeyRange range, ShardingKind kind)
+    {
+        var part = new Part(Tables.EncodeClocks(), Tables.Catalog.ToByteArray(), store.Partition(key => range.Contains(kind, EntityKeys.EntityOf(key)), from: [(byte)EntityTable.AwaitedAnswers]));
+        Tables.Recount();
+        Tables.Save();
+        return part;
+    }
+
+    public void Absorb(Stream part)
+    {
+        using var reader = new BinaryReader(part, Encoding.UTF8, leaveOpen: true);
+        Tables.RaiseClocks(reader.ReadBytes(EntityTables.ClocksBytes));
+        Catalog catalog = Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32()));
+        Tables.InheritMarks(catalog);
+        foreach (TypeRow arriving in catalog.Rows)
+        {
+            TypeRow own = Tables.ChangeType(IndexRows.PrefixOf(arriving).Span);
+            own.TrimmedThrough = Math.Max(own.TrimmedThrough, arriving.TrimmedThrough);
+            IndexRows.Merge(own, arriving);
+        }
+
+        store.Absorb(part);
+        Tables.Recount();
+        Tables.Save();
+        DropTables();
+    }
+
+    public SpaceKey? MiddleKey(KeyRange range)
+    {
+        StoreCursor cursor = Tables.Scan(EntityTable.Entities);
+        long before = Tables.Catalog.Rows.Sum(type => type.Entities) / 2;
+        for (long passed = 0; before > 0 && cursor.MoveNext(); passed++)
+        {
+            if (passed == before)
+            {
+                return new SpaceKey([.. EntityKeys.EntityOf(cursor.Key)]);
+            }
+        }
+
+        return null;
+    }
+
+    private void DropTables()
+    {
+        _formerRevisions = OwedRevision + 1;
+        _tables = null;
+    }
+
+    private static MachineOutcome Done(Verdict verdict, IBufferWriter<byte> output)
+    {
+        output.Write([(byte)verdict]);
+        return MachineOutcome.Done;
+    }
+
+    private static MachineOutcome Refused(IBufferWriter<byte> output)
+    {
+        Encoding.UTF8.GetBytes(EntityRequests.Malformed, output);
+        return MachineOutcome.Refused;
+    }
+
+    private sealed class Part(byte[] clocks, byte[] catalog, IStateCapture keys) : IStateCapture
+    {
+        public void WriteTo(Stream output)
+        {
+            using var writer = new BinaryWriter(output, Encoding.UTF8, leaveOpen: true);
+            writer.Write(clocks);
+            writer.Write(catalog.Length);
+            writer.Write(catalog);
+            keys.WriteTo(output);
+        }
+
+        public void Dispose() => keys.Dispose();
+    }
+}

@@ -1,0 +1,171 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// The events of entities. Each lies in its entity's history, and has an entry in its type's feed. Only an erasure removes them, so that feed has
+/// no cliff. See docs/design/events.md.
+/// </summary>
+internal static class EventRows
+{
+    /// <summary>What precedes the entity in a key of the feed: the table, the hash of the type, the clock and the group.</summary>
+    public const int FeedHeadBytes = PositionAt + (2 * sizeof(ulong));
+
+    private const int PositionAt = 1 + sizeof(ulong);
+
+    // It decides replicated state, so it cannot change.
+    private const int MaxErasedClocks = 64;
+
+    public static void Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, IEnumerable<Message> events)
+    {
+        HistoryHead head = HeadOf(tables, entity);
+        foreach (Message each in events)
+        {
+            Append(tables, context, entity, head, new EventRow { Event = each });
+        }
+
+        tables.Put(HeadKeyOf(entity), head);
+    }
+
+    /// <summary>Hides the entity's events, and tells their consumers by a mark. Returns the numbers of those that are to be removed.</summary>
+    public static (long First, long Last) MarkErased(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity)
+    {
+        HistoryHead head = HeadOf(tables, entity);
+        (long First, long Last) erased = (head.ErasedThrough + 1, head.Count);
+        if (head.Count > 0)
+        {
+            var mark = new EventRow { Event = new Message() };
+            long oldest = Math.Max(erased.First, head.Count - MaxErasedClocks + 1);
+            for (long number = head.Count; number >= oldest && context.MachineVersion >= EntityRequests.ErasureMarkVersion; number--)
+            {
+                mark.ErasedClocks.Add(HashOfClock(tables.Find(KeyOf(entity, number), EventRow.Parser)!.Clock));
+            }
+
+            head.ErasedThrough = head.Count;
+            Append(tables, context, entity, head, mark);
+            tables.Put(HeadKeyOf(entity), head);
+        }
+
+        return erased;
+    }
+
+    /// <summary>False if the mark of an erasure shows that the entity never had an event with this number and clock.</summary>
+    public static bool MayHaveErased(EventRow mark, long number, ulong clock)
+    {
+        long place = mark.Number - 1 - number;
+        return place >= mark.ErasedClocks.Count || (place >= 0 && mark.ErasedClocks[(int)place] == HashOfClock(clock));
+    }
+
+    public static void Remove(EntityTables tables, ReadOnlySpan<byte> entity, long number)
+    {
+        byte[] key = KeyOf(entity, number);
+        if (tables.Find(key, EventRow.Parser) is { } row)
+        {
+            tables.Store.Delete(key);
+            tables.Store.Delete([.. FeedKeyOf(entity, row.Clock, row.Group), .. entity]);
+        }
+    }
+
+    public static HistoryPage ReadHistory(EntityTables tables, ReadOnlySpan<byte> entity, ReadHistory read)
+    {
+        var page = new HistoryPage();
+        long after = Math.Max(read.After, HeadOf(tables, entity).ErasedThrough);
+        StoreCursor cursor = tables.Store.Scan(KeyOf(entity, after + 1), EntityKeys.After(HeadKeyOf(entity)));
+        for (int bytes = 0; !page.HasMore && cursor.MoveNext(); bytes += cursor.Value.Length)
+        {
+            page.HasMore = page.Events.Count == EntityRequests.MaxPageRows || bytes >= EntityQueries.PageBytes;
+            if (!page.HasMore)
+            {
+                page.Events.Add(EventRow.Parser.ParseFrom(cursor.Value));
+            }
+        }
+
+        return page;
+    }
+
+    /// <summary>Reads a page of an entity's events, newest first.</summary>
+    /// <param name="before">An event's number; 0 to begin with the newest.</param>
+    public static HistoryPage ReadBackwards(EntityTables tables, ReadOnlySpan<byte> entity, long before, int most)
+    {
+        var page = new HistoryPage();
+        HistoryHead head = HeadOf(tables, entity);
+        long number = before == 0 ? head.Count : Math.Min(before - 1, head.Count);
+        for (int bytes = 0; number > head.ErasedThrough && page.Events.Count < most && bytes < EntityQueries.PageBytes; number--)
+        {
+            EventRow row = tables.Find(KeyOf(entity, number), EventRow.Parser)!;
+            page.Events.Add(row);
+            bytes += row.CalculateSize();
+        }
+
+        page.HasMore = number > head.ErasedThrough;
+        return page;
+    }
+
+    public static StreamReply ReadFeed(EntityTables tables, ReadFeed read)
+    {
+        var reply = new StreamReply { Outcome = StreamOutcome.Done, Clock = read.ThroughClock };
+        ReadOnlySpan<byte> type = read.Tag.Span;
+        bool isErasing = tables.Erasures.Earliest != ulong.MaxValue;
+        StoreCursor cursor = tables.Store.Scan(
+            EntityKeys.After(FeedKeyOf(type, read.AfterClock, read.AfterGroup)),
+            EntityKeys.After(FeedKeyOf(type, read.ThroughClock, ulong.MaxValue)));
+        for (int bytes = 0; !reply.HasMore && cursor.MoveNext();)
+        {
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
+            long number = BinaryPrimitives.ReadInt64BigEndian(cursor.Value);
+            if (entity.StartsWith(type) && !(isErasing && number <= HeadOf(tables, entity).ErasedThrough)
+                && tables.Store.TryGet(KeyOf(entity, number), out ReadOnlyMemory<byte> row))
+            {
+                reply.Entries.Add(new FeedEntry
+                {
+                    Stream = ByteString.CopyFrom(entity),
+                    Clock = BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[PositionAt..]),
+                    Group = BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[(PositionAt + sizeof(ulong))..]),
+                    Event = new EventRecord { Data = UnsafeByteOperations.UnsafeWrap(row) },
+                });
+                bytes += cursor.Key.Length + row.Length;
+                reply.HasMore = bytes >= EntityQueries.PageBytes || reply.Entries.Count == read.Limit;
+            }
+        }
+
+        return reply;
+    }
+
+    private static void Append(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, HistoryHead head, EventRow row)
+    {
+        row.Time = context.Time.UnixMilliseconds;
+        row.Number = ++head.Count;
+        row.Clock = tables.Tick(context.Time);
+        row.Group = context.Coordinate.Group.Value;
+        tables.Store.Add(KeyOf(entity, row.Number), EntityRequests.Encode(row));
+        tables.Store.Add([.. FeedKeyOf(entity, row.Clock, row.Group), .. entity], StreamKeys.Number(row.Number));
+    }
+
+    /// <summary>It has 14 bits, too few to tell when the event happened.</summary>
+    private static uint HashOfClock(ulong clock) => XxHash32.HashToUInt32(StreamKeys.Number((long)clock)) >> 18;
+
+    private static HistoryHead HeadOf(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        tables.Find(HeadKeyOf(entity), HistoryHead.Parser) ?? new HistoryHead();
+
+    private static byte[] HeadKeyOf(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Histories, entity, []);
+
+    private static byte[] KeyOf(ReadOnlySpan<byte> entity, long number) => EntityKeys.Owned(EntityTable.Histories, entity, StreamKeys.Number(number));
+
+    /// <summary>Without the entity at its end.</summary>
+    /// <param name="key">An entity's key, or "type/".</param>
+    private static byte[] FeedKeyOf(ReadOnlySpan<byte> key, ulong clock, ulong group)
+    {
+        byte[] head = new byte[FeedHeadBytes];
+        head[0] = (byte)EntityTable.EventFeed;
+        XxHash64.Hash(EntityRequests.TypeOf(key), head.AsSpan(1));
+        BinaryPrimitives.WriteUInt128BigEndian(head.AsSpan(PositionAt), new UInt128(clock, group));
+        return head;
+    }
+}

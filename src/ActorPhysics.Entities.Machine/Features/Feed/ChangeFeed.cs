@@ -1,0 +1,130 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>A shard's recent changes, for watchers. Positions are those of a stream's feed (docs/design/streams.md), and so is the reader.</summary>
+internal static class ChangeFeed
+{
+    public const long KeptBytes = 8 * 1024 * 1024;
+
+    private const ulong KeptMs = 24 * 60 * 60_000;
+    private const int RowOverheadBytes = 128;
+    private const int TrimStepBytes = 32 * 1024;
+
+    public static int CostOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> state) => RowOverheadBytes + key.Length + state.Length;
+
+    /// <summary>Returns the clock of the change.</summary>
+    /// <param name="state">Empty for a deletion, or <see cref="PastStates.Mark"/>.</param>
+    public static ulong Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> state)
+    {
+        byte[] key = EntityKeys.Feed(tables.Tick(context.Time), context.Coordinate.Group.Value, entity);
+        tables.Feed.Add(key, state);
+        tables.FeedBytes += CostOf(key, state);
+        return tables.Clock;
+    }
+
+    public static void Trim(EntityTables tables)
+    {
+        ulong oldest = (Math.Max(tables.Horizon, KeptMs) - KeptMs) << StreamRequests.ClockCounterBits;
+        if (tables.FeedBytes > KeptBytes || tables.Feed.Earliest < oldest)
+        {
+            TrimTo(tables, Math.Min(tables.FeedBytes, KeptBytes) - TrimStepBytes, before: tables.FeedBytes > KeptBytes ? ulong.MaxValue : oldest);
+        }
+    }
+
+    /// <summary>Turns each of an entity's entries into one of a deletion, so that a watcher who is behind sees no former state.</summary>
+    public static void Erase(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        List<(byte[] Key, int Bytes)> entries = [];
+        for (StoreCursor row = tables.Feed.From(tables.Feed.Earliest); row.MoveNext();)
+        {
+            if (!row.Value.IsEmpty && EntityKeys.EntityOf(row.Key).SequenceEqual(entity))
+            {
+                entries.Add((row.Key.ToArray(), row.Value.Length));
+            }
+        }
+
+        foreach ((byte[] key, int bytes) in entries)
+        {
+            tables.Store.Put(key, []);
+            tables.FeedBytes -= bytes;
+            byte[] pastKey = PastStates.KeyOf(entity, EntityKeys.TimeOf(key));
+            if (tables.Store.TryGet(pastKey, out ReadOnlyMemory<byte> past))
+            {
+                tables.FeedBytes -= CostOf(pastKey, past.Span);
+                tables.Store.Delete(pastKey);
+            }
+        }
+    }
+
+    /// <summary>An entry without a key marks a cliff.</summary>
+    public static StreamReply Read(EntityTables tables, ReadFeed read, bool omitsStates)
+    {
+        var reply = new StreamReply { Outcome = StreamOutcome.Done, Clock = read.ThroughClock };
+        ReadOnlySpan<byte> watched = read.Tag.Span;
+        bool isType = EntityRequests.TypeOf(watched).Length == watched.Length - 1;
+        if (!isType && tables.Rows.ReadHead(watched) is { Version: not 0 } row && IsSeen(row.ChangedAt, read))
+        {
+            return reply;
+        }
+
+        if (tables.FindType(watched) is { TrimmedThrough: > 0 } type && !IsSeen(type.TrimmedThrough, read))
+        {
+            reply.Entries.Add(new FeedEntry { Clock = read.AfterClock, Group = read.AfterGroup });
+            return reply;
+        }
+
+        StoreCursor cursor = tables.Store.Scan(
+            EntityKeys.After(EntityKeys.Feed(read.AfterClock, read.AfterGroup, [])), EntityKeys.After(EntityKeys.Feed(read.ThroughClock, ulong.MaxValue, [])));
+        for (int bytes = 0; !reply.HasMore && cursor.MoveNext();)
+        {
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
+            if (isType ? entity.StartsWith(watched) : entity.SequenceEqual(watched))
+            {
+                var change = new EventRecord { Data = omitsStates ? ByteString.Empty : StateOf(tables, cursor.Key, cursor.Value) };
+                reply.Entries.Add(new FeedEntry { Stream = ByteString.CopyFrom(entity), Clock = EntityKeys.TimeOf(cursor.Key), Group = EntityKeys.GroupOf(cursor.Key), Event = change });
+                bytes += CostOf(cursor.Key, change.Data.Span);
+                reply.HasMore = bytes >= EntityQueries.PageBytes || reply.Entries.Count == read.Limit;
+            }
+        }
+
+        return reply;
+    }
+
+    // After a merge, changes of two groups may share a clock.
+    private static bool IsSeen(ulong clock, ReadFeed read) => clock < read.AfterClock || (clock == read.AfterClock && read.AfterGroup == ulong.MaxValue);
+
+    private static ByteString StateOf(EntityTables tables, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => value.SequenceEqual(PastStates.Mark)
+        ? PastStates.Read(tables, EntityKeys.EntityOf(key), EntityKeys.TimeOf(key))
+        : ByteString.CopyFrom(value);
+
+    private static void TrimTo(EntityTables tables, long bytes, ulong before)
+    {
+        List<(byte[] Key, int Bytes)> pastStates = [];
+        tables.Feed.TakeWhile(row =>
+        {
+            if (tables.FeedBytes <= bytes || EntityKeys.TimeOf(row.Key) >= before)
+            {
+                return false;
+            }
+
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(row.Key);
+            tables.FeedBytes -= CostOf(row.Key, row.Value);
+            if (row.Value.SequenceEqual(PastStates.Mark) && PastStates.KeyOf(entity, EntityKeys.TimeOf(row.Key)) is var key
+                && tables.Store.TryGet(key, out ReadOnlyMemory<byte> past))
+            {
+                tables.FeedBytes -= CostOf(key, past.Span);
+                pastStates.Add((key, past.Length));
+            }
+
+            TypeRow type = tables.ChangeType(entity);
+            type.TrimmedThrough = Math.Max(type.TrimmedThrough, EntityKeys.TimeOf(row.Key));
+            return true;
+        });
+        pastStates.ForEach(past => tables.Store.Remove(past.Key, past.Bytes));
+    }
+}

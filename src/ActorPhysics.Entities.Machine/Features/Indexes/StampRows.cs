@@ -1,0 +1,72 @@
+using System.Text;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The index on each state's <see cref="StateStamp"/>. Invariant: a type's counts are those of its rows in this index.</summary>
+internal static class StampRows
+{
+    private static readonly byte[] Name = Encoding.UTF8.GetBytes(StateStamp.IndexName);
+
+    /// <summary>Whether the counts cover every state of the type.</summary>
+    public static bool AreComplete(TypeRow? type) =>
+        type is null or { Entities: 0 } || IndexRows.Find(type, StateStamp.IndexName) is { BuildFrom.IsEmpty: true };
+
+    /// <summary>Types without indexes and migration steps have no stamps, and do not pay for the index.</summary>
+    public static bool AreWantedBy(Commit commit) =>
+        commit.Outcomes.Count == 0 || commit.Indexes.Count + commit.OrderedIndexes.Count > 0
+        || StateStamp.Of(commit.Outcomes[^1].State.Span).Length > 0;
+
+    /// <param name="before">Empty if the entity is new, or is being indexed for the first time.</param>
+    public static void Update(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    {
+        byte[] old = StateStamp.Of(before);
+        byte[] current = StateStamp.Of(after);
+        if (before.IsEmpty == after.IsEmpty && old.AsSpan().SequenceEqual(current))
+        {
+            return;
+        }
+
+        if (!before.IsEmpty && tables.Store.Delete(EntityKeys.Index(Name, old, entity)))
+        {
+            Count(tables.ChangeType(entity), old, -1);
+        }
+
+        if (!after.IsEmpty && !IsIndexed(tables, entity, current))
+        {
+            tables.Store.Put(EntityKeys.Index(Name, current, entity), []);
+            Count(tables.ChangeType(entity), current, 1);
+        }
+    }
+
+    /// <summary>Counts one state again, after the counts were cleared.</summary>
+    public static void Recount(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> state)
+    {
+        TypeRow type = tables.ChangeType(entity);
+        byte[] stamp = StateStamp.Of(state);
+        if (IndexRows.Find(type, StateStamp.IndexName) is { } index && (index.BuildFrom.IsEmpty || IsIndexed(tables, entity, stamp)))
+        {
+            Count(type, stamp, 1);
+        }
+    }
+
+    private static bool IsIndexed(EntityTables tables, ReadOnlySpan<byte> entity, byte[] stamp) =>
+        tables.Store.TryGet(EntityKeys.Index(Name, stamp, entity), out _);
+
+    private static void Count(TypeRow type, byte[] stamp, int change)
+    {
+        if (type.Stamps.FirstOrDefault(each => each.Stamp.Span.SequenceEqual(stamp)) is not { } row)
+        {
+            row = new StampRow { Stamp = ByteString.CopyFrom(stamp) };
+            type.Stamps.Add(row);
+        }
+
+        row.States += change;
+        if (row.States == 0)
+        {
+            type.Stamps.Remove(row);
+        }
+    }
+}

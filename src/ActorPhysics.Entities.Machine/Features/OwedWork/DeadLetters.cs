@@ -1,0 +1,152 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The timers, messages and calls that were given up, by their ids.</summary>
+internal static class DeadLetters
+{
+    private const int LongestReason = 300;
+    private const int RowsPerStep = 1000;
+    private const int BytesPerStep = 8 * 1024 * 1024;
+
+    /// <summary>A reason as operators see it: with the entity and the request.</summary>
+    public static string Describe(OwedItem item, string reason)
+    {
+        string text = $"{item.Call.Key.ToStringUtf8()} {item.Call.Message.Name}: {reason}";
+        return text.Length <= LongestReason ? text : text[..(char.IsHighSurrogate(text[LongestReason - 1]) ? LongestReason - 1 : LongestReason)];
+    }
+
+    public static void Add(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item, Settlement end, LogTime now)
+    {
+        byte[] key = OwedKeys.Dead(item.Id.Span, entity);
+
+        // A forced requeue of its cause may have made it again.
+        Remove(tables, key);
+        tables.Put(key, new DeadRow { Item = item, GivenUpAt = now.UnixMilliseconds, Reason = end.Reason, IsInDoubt = end.IsInDoubt });
+        tables.Queues.Change(item.Queue).Dead++;
+    }
+
+    public static void Remove(EntityTables tables, ReadOnlySpan<byte> key)
+    {
+        if (tables.Find(key, DeadRow.Parser) is { } dead)
+        {
+            tables.Store.Delete(key);
+            tables.Queues.Change(dead.Item.Queue).Dead--;
+        }
+    }
+
+    public static DeadEffect ToEffect(ReadOnlySpan<byte> key, DeadRow dead) =>
+        new(OwedListing.ToEffect(EntityKeys.EntityOf(key), dead.Item), dead.Item.Attempts, new LogTime(dead.GivenUpAt), dead.Reason);
+
+    /// <inheritdoc cref="IOwingMachine.ChangeDead"/>
+    public static DeadLetterChange Change(
+        EntityTables tables, in ApplyContext context, DeadLetterFilter filter, DeadLetterAction action, EffectId? after)
+    {
+        EffectId? last = null;
+        List<byte[]> keys = filter.Ids.IsEmpty ? KeysAfter(tables, after, out last) : [.. filter.Ids.Order().SelectMany(id => KeysOf(tables, id))];
+        var change = new DeadLetterChange(Changed: 0, InDoubt: 0, last);
+        foreach (byte[] key in keys)
+        {
+            DeadRow dead = tables.Find(key, DeadRow.Parser)!;
+            if (!filter.Matches(ToEffect(key, dead)))
+            {
+                continue;
+            }
+
+            if (action == DeadLetterAction.Requeue && IsBeyondReceipts(dead, context.Time))
+            {
+                change = change with { InDoubt = change.InDoubt + 1 };
+                continue;
+            }
+
+            Remove(tables, key);
+            change = change with { Changed = change.Changed + 1 };
+            if (action == DeadLetterAction.Drop)
+            {
+                Drop(tables, EntityKeys.EntityOf(key), dead.Item);
+            }
+            else
+            {
+                Requeue(tables, context, EntityKeys.EntityOf(key), dead, isForced: action == DeadLetterAction.ForceRequeue);
+            }
+        }
+
+        // Release 0.3.0 applies this command too, and writes nothing.
+        if (change.Changed > 0)
+        {
+            tables.Save();
+        }
+
+        return change;
+    }
+
+    /// <summary>A message whose receiver has answered that it cannot know has no time of sending any more.</summary>
+    private static bool IsBeyondReceipts(DeadRow dead, LogTime now) =>
+        dead.IsInDoubt && dead.Item.SentAt + Receipts.KeyLifetimeMs < now.UnixMilliseconds;
+
+    private static void Drop(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
+    {
+        if (item.Call.Origin is { } firing && TimerRows.FindAwaited(tables, entity, firing) is not null)
+        {
+            TimerRows.Remove(tables, entity, firing.Timer);
+        }
+    }
+
+    private static void Requeue(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, DeadRow dead, bool isForced)
+    {
+        OwedItem former = dead.Item;
+        tables.Lanes.Add(context, entity, new OwedItem
+        {
+            Id = former.Id,
+            Queue = former.Queue,
+            Call = former.Call,
+            HeadStartMs = HeadStart.Of(tables, former, context.Time),
+            Since = Queues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
+
+            // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.
+            ClosedReceipts = former.ClosedReceipts + (dead.IsInDoubt ? 0u : 1u),
+            SentAt = dead.IsInDoubt && !isForced ? former.SentAt : 0,
+            IsInherited = dead.IsInDoubt || !Queues.IsOfEntities(former.Queue),
+
+            // An expiry may wait for it at the head of the timers' lane.
+            IsUnordered = former.IsUnordered || former.Queue == Queues.Timers,
+        });
+    }
+
+    private static List<byte[]> KeysOf(EntityTables tables, EffectId id)
+    {
+        byte[] prefix = OwedKeys.Dead(EffectIds.Encode(id).Span, []);
+        List<byte[]> keys = [];
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        {
+            keys.Add(row.Key.ToArray());
+        }
+
+        return keys;
+    }
+
+    /// <param name="last">Null if no row follows those that are returned.</param>
+    private static List<byte[]> KeysAfter(EntityTables tables, EffectId? after, out EffectId? last)
+    {
+        byte[] from = after is { } id ? EntityKeys.After(OwedKeys.Dead(EffectIds.Encode(id).Span, [])) : OwedKeys.Dead([], []);
+        List<byte[]> keys = [];
+        int bytes = 0;
+        for (StoreCursor row = tables.Store.Scan(from, [(byte)EntityTable.DeadLetters + 1]); row.MoveNext(); bytes += row.Value.Length)
+        {
+            if (keys.Count == RowsPerStep || bytes >= BytesPerStep)
+            {
+                last = EffectIds.Decode(Google.Protobuf.ByteString.CopyFrom(keys[^1], 1, EffectIds.Bytes));
+                return keys;
+            }
+
+            keys.Add(row.Key.ToArray());
+        }
+
+        last = null;
+        return keys;
+    }
+}

@@ -1,0 +1,171 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// The pending timers, messages and calls of a shard, in lanes that leave one item at a time. See docs/design/scheduler.md.
+/// Invariants: each lane has one row in its queue's index, and its head leaves only by a settlement.
+/// </summary>
+internal sealed class Lanes(EntityTables tables)
+{
+    // What the leader's scheduler has yet to hear of. It decides no state.
+    private readonly Dictionary<(string Queue, LaneState State), byte[]> _lowestAdded = [];
+
+    /// <summary>Changes whenever a queue's index gets a row. It decides no state.</summary>
+    public long Revision { get; private set; }
+
+    public LaneRow? Find(ReadOnlySpan<byte> lane) => tables.Find(lane, LaneRow.Parser);
+
+    /// <summary>The lowest key that an index has got since the last call; null if it got none.</summary>
+    public byte[]? TakeLowestAdded(string queue, LaneState state) => _lowestAdded.Remove((queue, state), out byte[]? key) ? key : null;
+
+    /// <summary>Queues an item behind the others of its lane.</summary>
+    /// <param name="sender">The row of an entity that can open many lanes in the queue. Its items then take turns with those of others.</param>
+    public void Add(in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, EntityRow? sender = null)
+    {
+        QueueRow queue = tables.Queues.Change(item.Queue);
+        item.Number = tables.Tick(context.Time);
+        item.Turn = sender is null ? 0 : NextTurn(sender, queue);
+        tables.Queues.Count(item, 1);
+
+        byte[] key = OwedKeys.Lane(entity, item);
+        LaneRow? lane = item.IsUnordered ? null : Find(key);
+        item.Position = lane?.End ?? 0;
+        if (lane is null)
+        {
+            MakeHead(context, key, new LaneRow { End = 1 }, item);
+        }
+        else
+        {
+            lane.End++;
+            tables.Put(key, lane);
+            tables.Put(OwedKeys.Item(key, item.Position), item);
+        }
+
+        if (item.Name.Length > 0)
+        {
+            tables.Store.Put(OwedKeys.Name(entity, item.Name), OwedKeys.Item(key, item.Position));
+        }
+
+        if (item.Deadline != 0)
+        {
+            tables.Deadlines.Add(OwedKeys.Deadline(item.Deadline, OwedKeys.Item(key, item.Position)));
+        }
+    }
+
+    /// <summary>Removes the head, and gives the next item its turn.</summary>
+    public void RemoveHead(in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane)
+    {
+        Unrank(key, lane);
+        Release(key, lane.Head);
+        tables.Queues.Count(lane.Head, -1);
+
+        // Cancelled calls leave gaps.
+        for (ulong position = lane.Head.Position + 1; position < lane.End; position++)
+        {
+            byte[] itemKey = OwedKeys.Item(key, position);
+            if (tables.Find(itemKey, OwedItem.Parser) is { } next)
+            {
+                tables.Store.Delete(itemKey);
+                MakeHead(context, key, lane, next);
+                return;
+            }
+        }
+
+        tables.Store.Delete(key);
+    }
+
+    public void RemoveFollower(ReadOnlySpan<byte> lane, OwedItem item)
+    {
+        tables.Store.Delete(OwedKeys.Item(lane, item.Position));
+        Release(lane, item);
+        tables.Queues.Count(item, -1);
+    }
+
+    /// <summary>Stores a lane whose head has changed, to be attempted again from a time on.</summary>
+    public void Retry(ReadOnlySpan<byte> key, LaneRow lane, ulong time)
+    {
+        Unrank(key, lane);
+        Rank(key, lane, LaneState.Waiting, time);
+    }
+
+    /// <summary>Removes an item's name and deadline, so that nothing cancels it any more.</summary>
+    public void Release(ReadOnlySpan<byte> lane, OwedItem item)
+    {
+        // The name of a call that is ending may belong to a later call by now.
+        if (item is { Name.Length: > 0, Ending: Ending.None })
+        {
+            tables.Store.Delete(OwedKeys.Name(EntityKeys.EntityOf(lane), item.Name));
+        }
+
+        if (item.Deadline != 0)
+        {
+            tables.Store.Delete(OwedKeys.Deadline(item.Deadline, OwedKeys.Item(lane, item.Position)));
+        }
+    }
+
+    /// <summary>Start-time fair queuing (Goyal, Vin and Cheng, 1996), with one turn for each item.</summary>
+    private ulong NextTurn(EntityRow sender, QueueRow queue)
+    {
+        for (int i = sender.Turns.Count - 1; i >= 0; i--)
+        {
+            LastTurn last = sender.Turns[i];
+            if (last.Queue == queue.Name)
+            {
+                last.Turn = Math.Max(last.Turn, queue.Turn) + 1;
+                return last.Turn;
+            }
+
+            if (tables.Queues.Find(last.Queue) is null)
+            {
+                sender.Turns.RemoveAt(i);
+            }
+        }
+
+        sender.Turns.Add(new LastTurn { Queue = queue.Name, Turn = queue.Turn + 1 });
+        return queue.Turn + 1;
+    }
+
+    private void MakeHead(in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, OwedItem item)
+    {
+        lane.Head = item;
+        lane.Group = context.Coordinate.Group.Value;
+        lane.ConfigEpoch = context.Coordinate.ConfigEpoch.Value;
+        lane.LeaderEpoch = context.Coordinate.LeaderEpoch.Value;
+        lane.Index = context.Coordinate.Index.Value;
+        if (item.SentAt == 0)
+        {
+            item.SentAt = context.Time.UnixMilliseconds;
+        }
+
+        Rank(key, lane, LaneState.Ready, Math.Max(item.Turn, tables.Queues.Change(item.Queue).Turn + 1));
+    }
+
+    private void Unrank(ReadOnlySpan<byte> key, LaneRow lane)
+    {
+        tables.Store.Delete(OwedKeys.Index(key, lane));
+
+        // A cancelled call leaves out of turn.
+        if (lane is { State: LaneState.Ready, Head.Ending: Ending.None })
+        {
+            QueueRow queue = tables.Queues.Change(lane.Head.Queue);
+            queue.Turn = Math.Max(queue.Turn, lane.Rank);
+        }
+    }
+
+    private void Rank(ReadOnlySpan<byte> key, LaneRow lane, LaneState state, ulong rank)
+    {
+        lane.State = lane.Head.Ending == Ending.None ? state : LaneState.Ending;
+        lane.Rank = lane.Head.Ending == Ending.None ? rank : tables.Clock;
+        tables.Put(key, lane);
+
+        byte[] index = OwedKeys.Index(key, lane);
+        tables.Store.Add(index, []);
+        Revision++;
+        if (!_lowestAdded.TryGetValue((lane.Head.Queue, lane.State), out byte[]? lowest) || index.AsSpan().SequenceCompareTo(lowest) < 0)
+        {
+            _lowestAdded[(lane.Head.Queue, lane.State)] = index;
+        }
+    }
+}

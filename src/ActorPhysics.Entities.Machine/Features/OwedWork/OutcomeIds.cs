@@ -1,0 +1,30 @@
+using ActorPhysics.Actors.StateMachines;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>Gives ids to the timers, messages and calls of one outcome.</summary>
+/// <param name="cause">The timer's firing or the message that was handled. Null for a client's call, whose consequences are named by their
+/// entry.</param>
+internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong headStartMs = 0)
+{
+    private Dictionary<string, int>? _places;
+
+    /// <summary>The <see cref="HeadStart"/> of the cause.</summary>
+    public ulong HeadStartMs => headStartMs;
+
+    /// <summary>Places are counted for each label, so a build that adds a call of another type leaves the keys of the others as they were.</summary>
+    /// <param name="label">The target and the type.</param>
+    public ByteString Next(string label)
+    {
+        if (cause is null)
+        {
+            return EffectIds.Encode(context.Effects?.NextId?.Invoke(context) ?? default);
+        }
+
+        _places ??= new Dictionary<string, int>(StringComparer.Ordinal);
+        int place = _places.GetValueOrDefault(label);
+        _places[label] = place + 1;
+        return EffectIds.Derive(cause, $"{label}\0{place}");
+    }
+}

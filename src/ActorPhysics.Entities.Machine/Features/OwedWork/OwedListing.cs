@@ -1,0 +1,116 @@
+using System.Text;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>Shows owed work as the effects of an outbox.</summary>
+internal static class OwedListing
+{
+    private const int MaxDueTimersCounted = 1000;
+
+    /// <summary>The payload is left out.</summary>
+    public static OutboundEffect ToEffect(ReadOnlySpan<byte> entity, OwedItem item)
+    {
+        string target = item.Queue == Queues.Messages ? item.Call.Key.ToStringUtf8() : item.Queue;
+        return new OutboundEffect(
+            EffectIds.Decode(item.Id),
+            Queues.IsOfEntities(item.Queue) ? OutboundEffect.EntityDestination : item.Queue,
+            item.IsUnordered || item.Queue == Queues.Timers ? "" : $"{Encoding.UTF8.GetString(entity)} > {target}",
+            Payload: default,
+            new LogTime(item.Since),
+            new SpaceKey([.. entity]));
+    }
+
+    /// <inheritdoc cref="IOwingMachine.ReadQueues"/>
+    public static List<QueueStatus> ReadQueues(EntityTables tables, LogTime now)
+    {
+        List<QueueStatus> queues = [.. tables.Queues.Rows.Select(row => new QueueStatus(row.Name, row.Pending, row.Dead, QueueCounts.OldestIn(row)))];
+        if (tables.DueTimers.Earliest > now.UnixMilliseconds)
+        {
+            return queues;
+        }
+
+        QueueStatus timers = queues.Find(queue => queue.Name == Queues.Timers) ?? new QueueStatus(Queues.Timers, 0, 0, Oldest: null);
+        queues.Remove(timers);
+        StoreCursor due = tables.DueTimers.From(tables.DueTimers.Earliest);
+        for (int left = MaxDueTimersCounted; left > 0 && due.MoveNext() && EntityKeys.TimeOf(due.Key) <= now.UnixMilliseconds; left--)
+        {
+            var time = new LogTime(EntityKeys.TimeOf(due.Key));
+            timers = timers with { Pending = timers.Pending + 1, Oldest = timers.Oldest < time ? timers.Oldest : time };
+        }
+
+        return timers is { Pending: 0, Dead: 0 } ? queues : [.. queues, timers];
+    }
+
+    /// <summary>The lanes that have failed come first.</summary>
+    public static IEnumerable<OutboundEffect> ReadPending(EntityTables tables, string queue)
+    {
+        foreach (LaneState state in (LaneState[])[LaneState.Waiting, LaneState.Ending, LaneState.Ready])
+        {
+            for (StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, state), OwedKeys.IndexEnd(queue, state)); row.MoveNext();)
+            {
+                byte[] key = OwedKeys.LaneOfIndex(row.Key);
+                foreach (OwedItem item in ItemsOf(tables, key))
+                {
+                    yield return ToEffect(EntityKeys.EntityOf(key), item);
+                }
+            }
+        }
+    }
+
+    /// <summary>The pending items of one entity, lane by lane.</summary>
+    public static IEnumerable<OwedItem> ReadPendingOf(EntityTables tables, ByteString entity)
+    {
+        byte[] prefix = EntityKeys.Owned(EntityTable.Lanes, entity.Span, []);
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        {
+            foreach (OwedItem item in ItemsOf(tables, row.Key.ToArray()))
+            {
+                yield return item;
+            }
+        }
+    }
+
+    public static IEnumerable<DeadEffect> ReadDead(EntityTables tables)
+    {
+        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
+        {
+            yield return DeadLetters.ToEffect(row.Key, DeadRow.Parser.ParseFrom(row.Value));
+        }
+    }
+
+    /// <summary>Every item, pending or dead.</summary>
+    public static IEnumerable<OwedItem> ReadAll(EntityTables tables)
+    {
+        for (StoreCursor row = tables.Scan(EntityTable.Lanes); row.MoveNext();)
+        {
+            foreach (OwedItem item in ItemsOf(tables, row.Key.ToArray()))
+            {
+                yield return item;
+            }
+        }
+
+        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
+        {
+            yield return DeadRow.Parser.ParseFrom(row.Value).Item;
+        }
+    }
+
+    private static IEnumerable<OwedItem> ItemsOf(EntityTables tables, byte[] key)
+    {
+        LaneRow lane = tables.Lanes.Find(key)!;
+        yield return lane.Head;
+        for (ulong position = lane.Head.Position + 1; position < lane.End; position++)
+        {
+            if (tables.Find(OwedKeys.Item(key, position), OwedItem.Parser) is { } item)
+            {
+                yield return item;
+            }
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using System.Text;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// Messages whose sender waits for the reply. Invariant: each gets one answer. A time-out ends only the wait, and the message stays in its lane, so
+/// that whatever its sender does about the time-out arrives after it. See docs/design/scheduler.md.
+/// </summary>
+internal static class Questions
+{
+    public static bool IsQuestion(OwedItem item) => item is { Queue: Queues.Messages, Call.AnswerToken: not 0 };
+
+    /// <summary>The name of the message that answers a request.</summary>
+    public static string AnswerName(string request) => $"Answer<{request}>";
+
+    /// <param name="answers">Is queued once it has all answers.</param>
+    public static void AddAll(
+        EntityTables tables, in ApplyContext context, ByteString sender, EntityRow row, OwedItem answers, IList<Send> questions, OutcomeIds ids)
+    {
+        ulong gather = tables.Tick(context.Time);
+        tables.Put(GatherKeyOf(sender.Span, gather), new GatherRow { Item = answers, Missing = (uint)questions.Count });
+        for (int place = 0; place < questions.Count; place++)
+        {
+            OwedItem item = Sends.ItemOf(context, sender, questions[place], ids);
+            item.Call.Message.Context = answers.Call.Message.Context;
+            item.Gather = gather;
+            item.GatherPlace = (uint)place;
+            tables.Lanes.Add(context, sender.Span, item, row);
+        }
+    }
+
+    /// <summary>Answers the item at an address if it is a question, whose deadline has just been taken from its table.</summary>
+    public static bool TryTimeOut(EntityTables tables, in ApplyContext context, byte[] laneKey, ReadOnlySpan<byte> itemKey)
+    {
+        OwedItem? follower = tables.Find(itemKey, OwedItem.Parser);
+        LaneRow? lane = follower is null ? tables.Lanes.Find(laneKey) : null;
+        if ((follower ?? lane?.Head) is not { } item || !IsQuestion(item))
+        {
+            return false;
+        }
+
+        item.IsAnswered = true;
+        item.Deadline = 0;
+        tables.Put(lane is null ? itemKey : laneKey, (IMessage?)lane ?? item);
+        var timedOut = new ServiceAnswer { Failure = "No reply came in time. The request is still delivered.", IsTimedOut = true };
+        Answer(tables, context, EntityKeys.EntityOf(laneKey), item, timedOut);
+        return true;
+    }
+
+    /// <summary>A question that is given up becomes a dead letter only if its sender can no longer be told.</summary>
+    public static void Conclude(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
+    {
+        if (!item.IsAnswered)
+        {
+            bool isCertain = end is { Kind: SettlementKind.Dead, IsInDoubt: false };
+            ServiceAnswer failure = isCertain ? new ServiceAnswer { Refusal = end.Reason } : new ServiceAnswer { Failure = end.Reason };
+            Answer(tables, context, entity, item, end.Answer ?? failure);
+        }
+        else if (end.Kind == SettlementKind.Dead)
+        {
+            item.Call.AnswerToken = 0;
+            DeadLetters.Add(tables, entity, item, end, context.Time);
+        }
+    }
+
+    private static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem question, ServiceAnswer answer)
+    {
+        ReadOnlySpan<byte> asked = question.Call.Key.Span;
+        Message request = question.Call.Message;
+        answer.Entity = Encoding.UTF8.GetString(asked[(EntityRequests.TypeOf(asked).Length + 1)..]);
+        if (question.Gather == 0)
+        {
+            var message = new Message { Name = AnswerName(request.Name), Json = request.Json, Answer = answer, Context = request.Context };
+            Sends.Answer(tables, context, entity, question, message);
+        }
+        else
+        {
+            AddPart(tables, context, entity, question, new Message { Json = request.Json, Answer = answer });
+        }
+    }
+
+    private static void AddPart(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem question, Message part)
+    {
+        byte[] key = GatherKeyOf(entity, question.Gather);
+        GatherRow gather = tables.Find(key, GatherRow.Parser)!;
+        if (gather.ReplyBytes + part.Answer.Body.Length > EntityRequests.MaxValueBytes)
+        {
+            part.Answer.Failure = $"The request took effect, but all replies together have more than {EntityRequests.MaxValueBytes} bytes.";
+        }
+
+        gather.ReplyBytes += part.Answer.Body.Length;
+        tables.Put([.. key, .. StreamKeys.Number(question.GatherPlace)], part);
+        if (--gather.Missing > 0)
+        {
+            tables.Put(key, gather);
+            return;
+        }
+
+        OwedItem answers = gather.Item;
+        for (StoreCursor row = tables.Store.Scan([.. key, 0], EntityKeys.After(key)); row.MoveNext();)
+        {
+            answers.Call.Message.Parts.Add(Message.Parser.ParseFrom(row.Value));
+        }
+
+        tables.Store.DeleteRange(key, EntityKeys.After(key));
+        answers.Since = context.Time.UnixMilliseconds;
+        answers.HeadStartMs = HeadStart.Of(tables, question, context.Time);
+        tables.Lanes.Add(context, entity, answers);
+    }
+
+    private static byte[] GatherKeyOf(ReadOnlySpan<byte> entity, ulong gather) =>
+        EntityKeys.Owned(EntityTable.Gathers, entity, StreamKeys.Number((long)gather));
+}

@@ -1,0 +1,133 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>Queues the messages and calls of entities, cancels calls, and turns the end of a call into its answer.</summary>
+internal static class Sends
+{
+    public static string QueueOf(Send send) => send.HasEntity ? Queues.Messages : send.Destination;
+
+    public static void Add(EntityTables tables, in ApplyContext context, ByteString sender, EntityRow row, Send send, OutcomeIds ids)
+    {
+        if (send.HasCancel || send.Name.Length > 0)
+        {
+            Cancel(tables, context, sender.Span, send.HasCancel ? send.Cancel : send.Name);
+        }
+
+        if (send.HasCancel)
+        {
+            return;
+        }
+
+        OwedItem item = ItemOf(context, sender, send, ids);
+        if (send.Questions.Count > 0)
+        {
+            Questions.AddAll(tables, context, sender, row, item, send.Questions, ids);
+        }
+        else
+        {
+            tables.Lanes.Add(context, sender.Span, item, send.HasEntity || send.IsUnordered ? row : null);
+        }
+    }
+
+    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) => new()
+    {
+        Id = ids.Next($"{QueueOf(send)}\0{send.Entity.ToStringUtf8()}\0{send.Message.Name}"),
+        Queue = QueueOf(send),
+        Call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message, AnswerToken = send.WantsAnswer ? 1u : 0u },
+        Since = context.Time.UnixMilliseconds,
+        Name = send.Name,
+        Deadline = send.Deadline,
+        IsUnordered = send.IsUnordered,
+        HeadStartMs = ids.HeadStartMs,
+    };
+
+    public static void EndOverdueCalls(EntityTables tables, in ApplyContext context, int limit)
+    {
+        foreach (byte[] deadline in tables.Deadlines.TakeThrough(context.Time.UnixMilliseconds, limit))
+        {
+            End(tables, context, OwedKeys.ItemOfDeadline(deadline), Ending.Deadline);
+        }
+    }
+
+    /// <summary>How a call ends that gets no further attempt.</summary>
+    public static Settlement SettlementOf(OwedItem call, Ending ending, bool mayHaveHappened)
+    {
+        string reason = ending == Ending.Cancelled ? "The call was cancelled" : "The deadline of the call has passed";
+        reason += mayHaveHappened ? ", and an attempt may have been carried out." : " before any attempt.";
+        if (call.Call.AnswerToken == 0)
+        {
+            SettlementKind kind = ending == Ending.Cancelled ? SettlementKind.Done : SettlementKind.Dead;
+            return new Settlement { Kind = kind, Attempts = call.Attempts, Reason = DeadLetters.Describe(call, reason) };
+        }
+
+        ServiceAnswer answer = mayHaveHappened ? new ServiceAnswer { Failure = reason } : new ServiceAnswer { Refusal = reason };
+        answer.IsCancelled = ending == Ending.Cancelled;
+        return new Settlement { Answer = answer };
+    }
+
+    /// <summary>Does what follows from the end of a message or call that has left its lane.</summary>
+    public static void Conclude(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
+    {
+        if (Questions.IsQuestion(item))
+        {
+            Questions.Conclude(tables, context, entity, item, end);
+        }
+        else if (end.Kind == SettlementKind.Dead)
+        {
+            DeadLetters.Add(tables, entity, item, end, context.Time);
+        }
+        else if (end.Answer is { } answer)
+        {
+            answer.Name = item.Name;
+            Message request = item.Call.Message;
+            var message = new Message { Name = request.Name, Json = request.Json, Answer = answer, Context = request.Context };
+            Answer(tables, context, entity, item, message);
+        }
+    }
+
+    /// <summary>Queues the answer to a call or question for the entity that has made it.</summary>
+    public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer) =>
+        tables.Lanes.Add(context, entity, new OwedItem
+        {
+            Id = EffectIds.Derive(item.Id, "answer"),
+            Queue = Queues.Messages,
+            Call = new EntityCall { Key = ByteString.CopyFrom(entity), Message = answer },
+            Since = context.Time.UnixMilliseconds,
+            HeadStartMs = HeadStart.Of(tables, item, context.Time),
+        });
+
+    private static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
+    {
+        if (tables.Store.TryGet(OwedKeys.Name(entity, name), out ReadOnlyMemory<byte> item))
+        {
+            End(tables, context, item.Span, Ending.Cancelled);
+        }
+    }
+
+    /// <summary>This cluster has not attempted a call behind the head of its lane. Of the head, only the leader knows that.</summary>
+    private static void End(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> itemKey, Ending ending)
+    {
+        byte[] key = OwedKeys.LaneOfItem(itemKey);
+        if (Questions.TryTimeOut(tables, context, key, itemKey))
+        {
+            return;
+        }
+
+        if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
+        {
+            tables.Lanes.RemoveFollower(key, follower);
+            bool mayHaveHappened = follower.IsInherited || HeadStart.Of(tables, follower, context.Time) > 0;
+            Conclude(tables, context, EntityKeys.EntityOf(key), follower, SettlementOf(follower, ending, mayHaveHappened));
+            return;
+        }
+
+        LaneRow lane = tables.Lanes.Find(key)!;
+        tables.Lanes.Release(key, lane.Head);
+        lane.Head.Ending = ending;
+        tables.Lanes.Retry(key, lane, time: 0);
+    }
+}

@@ -1,0 +1,53 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// Applies what the leader says of its attempts. No quota or lock holds this back, and a repeated command changes nothing that matters.
+/// </summary>
+internal static class SettleCommand
+{
+    public static void Apply(EntityTables tables, in ApplyContext context, Settlements settlements)
+    {
+        foreach (Settlement end in settlements.Rows)
+        {
+            ReadOnlySpan<byte> key = end.Lane.Span;
+            if (key is [(byte)EntityTable.Lanes, ..] && tables.Lanes.Find(key) is { } lane && lane.Head.Number == end.Number)
+            {
+                Apply(tables, context, key, lane, end);
+            }
+        }
+
+        tables.Save();
+    }
+
+    private static void Apply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement end)
+    {
+        OwedItem item = lane.Head;
+        item.Attempts = Math.Max(item.Attempts, end.Attempts);
+        item.SentAt = end.IsInDoubt ? 0 : Math.Max(item.SentAt, end.SentAt);
+        if (end.Kind == SettlementKind.Retry)
+        {
+            tables.Lanes.Retry(key, lane, end.RetryAt);
+            return;
+        }
+
+        if (end.Kind == SettlementKind.Blocked)
+        {
+            tables.Lanes.Retry(key, lane, TimerRows.HasDead(tables, EntityKeys.EntityOf(key)) ? EntityRequests.MaxTime : 0);
+            return;
+        }
+
+        tables.Lanes.RemoveHead(context, key, lane);
+        if (item.Call.Origin is null)
+        {
+            Sends.Conclude(tables, context, EntityKeys.EntityOf(key), item, end);
+        }
+        else
+        {
+            TimerFirings.Conclude(tables, context, EntityKeys.EntityOf(key), item, end);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>A shard's queues as the engine sees them.</summary>
+internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
+{
+    public bool HasPending => machine.Tables.Queues.Rows.Any(queue => queue.Pending > 0);
+
+    public bool IsFull(string queue, INodeCapacity capacity) => machine.Tables.Queues.Find(queue)?.Pending >= capacity.MaxBacklogOf(queue);
+
+    public List<string>? FindFull(INodeCapacity capacity)
+    {
+        IReadOnlyList<QueueRow> queues = machine.Tables.Queues.Rows;
+        List<string>? full = null;
+        for (int i = 0; i < queues.Count; i++)
+        {
+            if (queues[i].Pending >= capacity.MaxBacklogOf(queues[i].Name))
+            {
+                (full ??= []).Add(queues[i].Name);
+            }
+        }
+
+        return full;
+    }
+
+    public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues) =>
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
+            ? Backpressure.FullQueueOf(commit, queues)
+            : null;
+
+    public void Settle(in ApplyContext context, Settlements settlements) => SettleCommand.Apply(machine.Tables, context, settlements);
+
+    public void Adopt(in ApplyContext context, OutboxState outbox) => OutboxAdoption.Adopt(machine.Tables, context, outbox);
+}

@@ -1,0 +1,72 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// Reads and writes the rows of entities. A large state lies apart, as a <em>base</em>, and the row holds the edits since then. So a small change
+/// writes little, and a check of the version reads little. See docs/design/call-path.md.
+/// </summary>
+internal sealed class EntityRows(EntityTables tables)
+{
+    // These decide replicated state, so they cannot change.
+    private const int MinBaseBytes = 2048;
+    private const int BytesPerEditedByte = 16;
+
+    /// <summary>The row with its state.</summary>
+    public EntityRow Read(ReadOnlySpan<byte> entity) => WithState(entity, ReadHead(entity));
+
+    /// <summary>The row as it is stored, which may be without its state.</summary>
+    public EntityRow ReadHead(ReadOnlySpan<byte> entity) => tables.Find(EntityKeys.Row(entity), EntityRow.Parser) ?? new EntityRow();
+
+    /// <summary>The row with its state, at which a scan of the entities stands.</summary>
+    public EntityRow ReadAt(StoreCursor cursor) => WithState(EntityKeys.EntityOf(cursor.Key), EntityRow.Parser.ParseFrom(cursor.Value));
+
+    public EntityRow WithState(ReadOnlySpan<byte> entity, EntityRow head)
+    {
+        if (head.HasEdits)
+        {
+            ReadOnlyMemory<byte> whole = BaseOf(entity);
+            head.State = UnsafeByteOperations.UnsafeWrap(head.Edits.IsEmpty ? whole : StatePatch.Apply(whole.Span, head.Edits.Span));
+        }
+
+        return head;
+    }
+
+    /// <summary>Chooses how the row's new state is stored. <see cref="Save"/> must follow.</summary>
+    public void PlaceState(ReadOnlySpan<byte> entity, EntityRow row)
+    {
+        if (row.State.Length < MinBaseBytes)
+        {
+            if (row.HasEdits)
+            {
+                tables.Store.Delete(BaseKeyOf(entity));
+                row.ClearEdits();
+            }
+        }
+        else if (row.HasEdits && StatePatch.TryCreate(BaseOf(entity).Span, row.State.Span, row.State.Length / BytesPerEditedByte) is { } edits)
+        {
+            row.Edits = UnsafeByteOperations.UnsafeWrap(edits);
+        }
+        else
+        {
+            tables.Store.Put(BaseKeyOf(entity), row.State.Span);
+            row.Edits = ByteString.Empty;
+        }
+    }
+
+    public void Save(ReadOnlySpan<byte> entity, EntityRow row)
+    {
+        ByteString state = row.State;
+        row.State = row.HasEdits ? ByteString.Empty : state;
+        tables.Put(EntityKeys.Row(entity), row);
+        row.State = state;
+    }
+
+    private static byte[] BaseKeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Bases, .. entity];
+
+    private ReadOnlyMemory<byte> BaseOf(ReadOnlySpan<byte> entity) => tables.Store.TryGet(BaseKeyOf(entity), out ReadOnlyMemory<byte> whole)
+        ? whole
+        : throw new InvalidDataException("An entity's row names a base that the store lacks.");
+}

@@ -1,0 +1,131 @@
+using System.Text;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The stored timers. One that is due is queued, and its row stays until the outcome of that firing removes it.</summary>
+internal static class TimerRows
+{
+    /// <summary>Null if the firing has taken effect, or its timer was cancelled or set again.</summary>
+    public static TimerRow? FindAwaited(EntityTables tables, ReadOnlySpan<byte> entity, Origin firing) =>
+        tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser) is { } timer && timer.Token == firing.TimerToken ? timer : null;
+
+    public static bool HasDead(EntityTables tables, ReadOnlySpan<byte> entity) => ReadAll(tables, entity).Exists(timer => timer.IsDead);
+
+    /// <summary>Sets a timer in place of any other of its name, or cancels that if it has no message.</summary>
+    /// <param name="isFired">The caller queues the firing at once.</param>
+    public static void Replace(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now, bool isFired = false)
+    {
+        Remove(tables, entity, timer.Name);
+        if (timer.Message is null)
+        {
+            return;
+        }
+
+        timer.Token = tables.Tick(now);
+        timer.IsFired = isFired;
+        timer.IsDead = false;
+        Save(tables, entity, timer);
+
+        TypeRow type = tables.ChangeType(entity);
+        type.Timers++;
+        if (isFired)
+        {
+            type.FiredTimers++;
+        }
+        else
+        {
+            tables.DueTimers.Add(DueKeyOf(entity, timer));
+        }
+    }
+
+    /// <summary>Stores a change that leaves the due time and the token as they are.</summary>
+    public static void Save(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer) => tables.Put(KeyOf(entity, timer.Name), timer);
+
+    /// <summary>Ends a firing. A periodic timer skips the periods that have passed.</summary>
+    /// <param name="nextDue">Of a calendar timer; 0 if it has none.</param>
+    public static void Complete(EntityTables tables, ReadOnlySpan<byte> entity, string name, LogTime now, ulong nextDue)
+    {
+        if (Remove(tables, entity, name) is not { } timer || (timer.PeriodMs == 0 && nextDue == 0))
+        {
+            return;
+        }
+
+        ulong due = nextDue != 0 ? nextDue : timer.Due + (((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs);
+        timer.HeadStartMs -= Math.Min(timer.HeadStartMs, new LogTime(due).MillisecondsSince(new LogTime(timer.Due)));
+        timer.Due = due;
+
+        // The rows of earlier versions have neither a cause nor this time.
+        timer.SetAt = timer.Cause.IsEmpty ? 0 : now.UnixMilliseconds;
+        timer.FormerSetAt = 0;
+        Replace(tables, entity, timer, now);
+    }
+
+    public static void CancelAll(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        foreach (TimerRow timer in ReadAll(tables, entity))
+        {
+            Remove(tables, entity, timer.Name);
+        }
+    }
+
+    /// <param name="due">The key that was taken from the table of due timers.</param>
+    public static TimerRow FindDue(EntityTables tables, ReadOnlySpan<byte> due) =>
+        tables.Find(EntityKeys.Owned(EntityTable.Timers, EntityKeys.EntityOf(due), EntityKeys.NameOf(due)), TimerRow.Parser)!;
+
+    public static void MarkFired(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer)
+    {
+        timer.IsFired = true;
+        Save(tables, entity, timer);
+        tables.ChangeType(entity).FiredTimers++;
+    }
+
+    public static EntityCall CallOf(ReadOnlySpan<byte> entity, TimerRow timer) => new()
+    {
+        Key = ByteString.CopyFrom(entity),
+        Origin = new Origin { Timer = timer.Name, TimerToken = timer.Token },
+        Message = timer.Message,
+        NotBefore = timer.Due,
+        Schedule = timer.Schedule,
+    };
+
+    public static TimerRow? Remove(EntityTables tables, ReadOnlySpan<byte> entity, string name)
+    {
+        byte[] key = KeyOf(entity, name);
+        TimerRow? timer = tables.Find(key, TimerRow.Parser);
+        if (timer is not null)
+        {
+            tables.Store.Delete(key);
+            tables.Store.Delete(DueKeyOf(entity, timer));
+            TypeRow type = tables.ChangeType(entity);
+            type.Timers--;
+            if (timer.IsFired)
+            {
+                type.FiredTimers--;
+                TimerFirings.Hasten(tables, entity, timer);
+            }
+        }
+
+        return timer;
+    }
+
+    public static List<TimerRow> ReadAll(EntityTables tables, ReadOnlySpan<byte> entity, int most = int.MaxValue)
+    {
+        byte[] prefix = KeyOf(entity, "");
+        List<TimerRow> timers = [];
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); timers.Count < most && row.MoveNext();)
+        {
+            timers.Add(TimerRow.Parser.ParseFrom(row.Value));
+        }
+
+        return timers;
+    }
+
+    private static byte[] KeyOf(ReadOnlySpan<byte> entity, string name) => EntityKeys.Owned(EntityTable.Timers, entity, Encoding.UTF8.GetBytes(name));
+
+    private static byte[] DueKeyOf(ReadOnlySpan<byte> entity, TimerRow timer) =>
+        EntityKeys.Timed(EntityTable.DueTimers, timer.Due, entity, Encoding.UTF8.GetBytes(timer.Name));
+}

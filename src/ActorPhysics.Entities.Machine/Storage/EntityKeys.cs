@@ -1,0 +1,104 @@
+using System.Buffers.Binary;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The tables of the <c>entities</c> machine's store, by the first byte of their keys. docs/design/entities.md describes them.</summary>
+internal enum EntityTable : byte
+{
+    Clocks = (byte)'!',
+    Catalog = (byte)'#',
+    Queues = (byte)'$',
+
+    // From here on, each key names an entity and moves with it.
+    AwaitedAnswers = (byte)'a',
+    Bases = (byte)'b',
+    Items = (byte)'c',
+    DueTimers = (byte)'d',
+    Entities = (byte)'e',
+    Feed = (byte)'f',
+    DroppedCollections = (byte)'g',
+    Histories = (byte)'h',
+    Indexes = (byte)'i',
+    Gathers = (byte)'j',
+    OrderedIndexes = (byte)'k',
+    Lanes = (byte)'l',
+    NamedCalls = (byte)'n',
+    Followers = (byte)'o',
+    QueueIndex = (byte)'q',
+    Receipts = (byte)'r',
+    Timers = (byte)'t',
+    PastStates = (byte)'u',
+    EventFeed = (byte)'v',
+    Deadlines = (byte)'w',
+    Sweeps = (byte)'x',
+    Erasures = (byte)'y',
+    DeadLetters = (byte)'z',
+}
+
+/// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>
+internal static class EntityKeys
+{
+    private const int TimedBytes = 1 + sizeof(ulong);
+    private const int ScopedBytes = 1 + sizeof(ushort);
+
+    public static byte[] Row(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Entities, .. entity];
+
+    public static byte[] Owned(EntityTable table, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> name) => Join([(byte)table], entity, name);
+
+    public static byte[] Timed(EntityTable table, ulong time, ReadOnlySpan<byte> entity = default, ReadOnlySpan<byte> name = default)
+    {
+        Span<byte> head = stackalloc byte[TimedBytes];
+        head[0] = (byte)table;
+        BinaryPrimitives.WriteUInt64BigEndian(head[1..], time);
+        return Join(head, entity, name);
+    }
+
+    public static byte[] Feed(ulong clock, ulong group, ReadOnlySpan<byte> entity)
+    {
+        Span<byte> head = stackalloc byte[TimedBytes + sizeof(ulong)];
+        head[0] = (byte)EntityTable.Feed;
+        BinaryPrimitives.WriteUInt128BigEndian(head[1..], new UInt128(clock, group));
+        return [.. head, .. entity];
+    }
+
+    public static byte[] Index(ReadOnlySpan<byte> member, ReadOnlySpan<byte> value, ReadOnlySpan<byte> entity)
+    {
+        int scope = member.Length + 1 + value.Length;
+        return [.. Join([(byte)EntityTable.Indexes, (byte)(scope >> 8), (byte)scope], member, value), .. entity];
+    }
+
+    /// <summary>A bound above all keys that continue the prefix with UTF-8, which has no byte 0xFF.</summary>
+    public static byte[] After(ReadOnlySpan<byte> prefix) => [.. prefix, byte.MaxValue];
+
+    public static ulong TimeOf(ReadOnlySpan<byte> key) => BinaryPrimitives.ReadUInt64BigEndian(key[1..]);
+
+    public static ulong GroupOf(ReadOnlySpan<byte> feedKey) => BinaryPrimitives.ReadUInt64BigEndian(feedKey[TimedBytes..]);
+
+    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> timedKey) => timedKey[(TimedBytes + EntityOf(timedKey).Length + 1)..];
+
+    public static ReadOnlySpan<byte> EntityOf(ReadOnlySpan<byte> key)
+    {
+        ReadOnlySpan<byte> rest = (EntityTable)key[0] switch
+        {
+            EntityTable.DueTimers or EntityTable.Sweeps or EntityTable.Deadlines or EntityTable.DroppedCollections or EntityTable.Erasures =>
+                key[TimedBytes..],
+            EntityTable.EventFeed => key[EventRows.FeedHeadBytes..],
+            EntityTable.OrderedIndexes => key[^(BinaryPrimitives.ReadUInt16BigEndian(key[^sizeof(ushort)..]) + 1 + sizeof(ushort))..],
+            EntityTable.QueueIndex => key[OwedKeys.RankedBytes..],
+            EntityTable.DeadLetters => key[(1 + EffectIds.Bytes)..],
+            EntityTable.Feed => key[(TimedBytes + sizeof(ulong))..],
+            EntityTable.Indexes => key[(ScopedBytes + BinaryPrimitives.ReadUInt16BigEndian(key[1..]))..],
+            _ => key[1..],
+        };
+        return rest.IndexOf((byte)0) is var end and >= 0 ? rest[..end] : rest;
+    }
+
+    private static byte[] Join(ReadOnlySpan<byte> head, ReadOnlySpan<byte> beforeZero, ReadOnlySpan<byte> afterZero)
+    {
+        byte[] key = new byte[head.Length + beforeZero.Length + 1 + afterZero.Length];
+        head.CopyTo(key);
+        beforeZero.CopyTo(key.AsSpan(head.Length));
+        afterZero.CopyTo(key.AsSpan(key.Length - afterZero.Length));
+        return key;
+    }
+}
