@@ -1,6 +1,4 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Streams;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -10,9 +8,6 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Applies the valid commands of the <c>entities</c> machine.</summary>
 internal static class EntityCommands
 {
-    // Each outcome adds at most one row to sweep.
-    private const int SweptPerOutcome = 4;
-
     /// <summary>Safety rests on this check alone, however many activations an entity has.</summary>
     public static Verdict Check(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Commit commit)
     {
@@ -54,58 +49,29 @@ internal static class EntityCommands
             return Verdict.Unspecified;
         }
 
-        tables.AdvanceHorizon(context.Time);
-        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        var write = new EntityWrite(tables, context, key, row, commit);
+        foreach (Feature feature in Feature.All)
         {
-            tables.SkipLongLag();
-        }
-
-        for (int i = 0; i < commit.Indexes.Count; i++)
-        {
-            IndexRows.Declare(tables, entity, commit.Indexes[i]);
-        }
-
-        for (int i = 0; i < commit.OrderedIndexes.Count; i++)
-        {
-            IndexRows.Declare(tables, entity, commit.OrderedIndexes[i]);
-        }
-
-        for (int i = 0; i < commit.DroppedIndexes.Count; i++)
-        {
-            IndexRows.Drop(tables, entity, commit.DroppedIndexes[i]);
-        }
-
-        if (context.MachineVersion >= StateStamp.MachineVersion && StampRows.AreWantedBy(commit))
-        {
-            IndexRows.Declare(tables, entity, StateStamp.IndexName);
+            feature.BeforeCommit(write);
         }
 
         ByteString before = row.State;
         for (int i = 0; i < commit.Outcomes.Count; i++)
         {
-            Apply(tables, context, key, row, commit, i, patches?[i]);
+            Apply(write, i, patches?[i]);
         }
 
-        // Only a faulty client gives items to an entity that it does not store.
-        if (row.State.IsEmpty)
+        foreach (Feature feature in Feature.All)
         {
-            ItemRows.DropAll(tables, entity, row);
+            feature.AfterCommit(write, before);
         }
 
-        if (before.IsEmpty != row.State.IsEmpty)
-        {
-            tables.ChangeType(entity).Entities += before.IsEmpty ? 1 : -1;
-        }
-
-        if ((context.MachineVersion >= EntityRequests.PatchVersion || row.HasEdits) && before != row.State)
-        {
-            tables.Rows.PlaceState(entity, row);
-        }
-
-        IndexRows.Update(tables, entity, before.Span, row.State.Span);
         Receipts.SaveRow(tables, entity, row);
-        Receipts.Sweep(tables, SweptPerOutcome * commit.Outcomes.Count);
-        ChangeFeed.Trim(tables);
+        foreach (Feature feature in Feature.All)
+        {
+            feature.Expire(tables, commit.Outcomes.Count);
+        }
+
         tables.Save();
         return Verdict.Done;
     }
@@ -127,17 +93,6 @@ internal static class EntityCommands
         }
 
         Receipts.Record(tables, key.Span, row, message, new CallReply { Kind = ReplyKind.Refused, Reason = "It was given up." }, context);
-        return Verdict.Done;
-    }
-
-    /// <summary>Before version 3: turns the first answer of another system into a message to the entity that asked.</summary>
-    public static Verdict Answer(EntityTables tables, in ApplyContext context, ByteString key, EntityCall answer)
-    {
-        if (tables.Store.Delete(AwaitedAnswer(key, answer.AnswerToken)))
-        {
-            Emit(tables, context, key, new Send { Entity = key, Message = answer.Message });
-        }
-
         return Verdict.Done;
     }
 
@@ -171,83 +126,65 @@ internal static class EntityCommands
         return true;
     }
 
-    private static void Apply(
-        EntityTables tables, in ApplyContext context, ByteString key, EntityRow row, Commit commit, int place, ByteString? patch)
+    private static void Apply(in EntityWrite write, int place, ByteString? patch)
     {
-        Outcome outcome = commit.Outcomes[place];
-        ReadOnlySpan<byte> entity = key.Span;
-        OutcomeIds? ids = context.MachineVersion >= EntityRequests.SchedulerVersion && outcome.Timers.Count + outcome.Sends.Count > 0
-            ? IdsOf(tables, context, entity, outcome.Origin)
+        Outcome outcome = write.Commit.Outcomes[place];
+        OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && outcome.Timers.Count + outcome.Sends.Count > 0
+            ? IdsOf(write.Tables, write.Context, write.Entity, outcome.Origin)
             : null;
         if (outcome.Erases)
         {
-            Erasures.Begin(tables, context, entity, row);
+            ErasuresFeature.Begin(write);
         }
 
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
-            Receipts.Record(tables, entity, row, origin, reply, context);
-            if (origin.TimerToken != 0 && (!context.IsDecided || TimerRows.FindAwaited(tables, entity, origin) is not null))
-            {
-                TimerRows.Complete(tables, entity, origin.Timer, context.Time, outcome.NextDue);
-            }
+            Conclude(write, origin, reply, outcome.NextDue);
         }
 
-        // Watchers do not see a deletion that the same transaction undoes. Only a transaction's outcomes lack a reply.
-        if (outcome.HasState || (outcome.Deleted && row.Version != 0 && (outcome.Reply is not null || !commit.Outcomes.Skip(place).Any(static later => later.HasState))))
+        if (outcome.HasState || IsSeenAsDeletion(write, place))
         {
-            PastStates.BeforeChange(tables, entity, row, patch);
-            (row.State, row.Version) = (outcome.State, outcome.Deleted ? 0 : commit.Version);
-            ReadOnlySpan<byte> inFeed = patch is null ? row.State.Span : PastStates.Mark;
-            row.ChangedAt = outcome.IsRewrite ? row.ChangedAt : ChangeFeed.Add(tables, context, entity, inFeed);
+            ChangeState(write, outcome, patch);
         }
 
-        if (outcome.Deleted)
+        foreach (Feature feature in outcome.Deleted ? Feature.All : [])
         {
-            TimerRows.CancelAll(tables, entity);
-            ItemRows.DropAll(tables, entity, row);
+            feature.OnDelete(write);
         }
 
-        if (outcome.Erases)
+        foreach (Feature feature in Feature.All)
         {
-            ItemRows.SweepStep(tables);
+            feature.OnOutcome(write, outcome, ids);
         }
+    }
 
-        if (outcome.Events.Count > 0)
+    /// <summary>Ends the call, message or timer that the handler was given, so that it takes effect once.</summary>
+    private static void Conclude(in EntityWrite write, Origin origin, CallReply reply, ulong nextDue)
+    {
+        Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context);
+        if (origin.TimerToken != 0 && (!write.Context.IsDecided || TimerRows.FindAwaited(write.Tables, write.Entity, origin) is not null))
         {
-            EventRows.Add(tables, context, entity, outcome.Events);
+            TimerRows.Complete(write.Tables, write.Entity, origin.Timer, write.Context.Time, nextDue);
         }
+    }
 
-        for (int i = 0; i < outcome.Collections.Count; i++)
+    /// <summary>Watchers do not see a deletion that the same transaction undoes. Only a transaction's outcomes lack a reply.</summary>
+    private static bool IsSeenAsDeletion(in EntityWrite write, int place)
+    {
+        Outcome outcome = write.Commit.Outcomes[place];
+        return outcome.Deleted && write.Row.Version != 0
+            && (outcome.Reply is not null || !write.Commit.Outcomes.Skip(place).Any(static later => later.HasState));
+    }
+
+    private static void ChangeState(in EntityWrite write, Outcome outcome, ByteString? patch)
+    {
+        EntityRow row = write.Row;
+        PastStates.BeforeChange(write.Tables, write.Entity, row, patch);
+        row.State = outcome.State;
+        row.Version = outcome.Deleted ? 0 : write.Commit.Version;
+        if (!outcome.IsRewrite)
         {
-            ItemRows.Apply(tables, context, entity, row, outcome.Collections[i]);
-            row.Version = row.Version == 0 ? 0 : commit.Version;
-        }
-
-        for (int i = 0; i < outcome.Timers.Count; i++)
-        {
-            TimerRow timer = outcome.Timers[i];
-            if (ids is not null && timer.Message is not null)
-            {
-                ClockRepair.UseLogTime(timer, context.Time);
-                timer.Cause = ids.Next($"timer\0{timer.Name}");
-                timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
-                timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, context.Time);
-            }
-
-            TimerRows.Replace(tables, entity, timer, context.Time);
-        }
-
-        for (int i = 0; i < outcome.Sends.Count; i++)
-        {
-            if (ids is null)
-            {
-                Emit(tables, context, key, outcome.Sends[i]);
-            }
-            else
-            {
-                Sends.Add(tables, context, key, row, outcome.Sends[i], ids);
-            }
+            row.ChangedAt = ChangeFeed.Add(write.Tables, write.Context, write.Entity, patch is null ? row.State.Span : PastStates.Mark);
         }
     }
 
@@ -258,21 +195,4 @@ internal static class EntityCommands
         { Caller: 0 } => new(context, EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs),
         _ => new(context, cause: null),
     };
-
-    /// <summary>Before version 3, messages and calls go through the group's outbox.</summary>
-    private static void Emit(EntityTables tables, in ApplyContext context, ByteString sender, Send send)
-    {
-        var call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message };
-        if (send.WantsAnswer)
-        {
-            call.AnswerToken = tables.Tick(context.Time);
-            tables.Store.Put(AwaitedAnswer(sender, call.AnswerToken), []);
-        }
-
-        string pair = $"{sender.ToStringUtf8()} > {(send.HasEntity ? send.Entity.ToStringUtf8() : send.Destination)}";
-        context.Emit(send.HasEntity ? OutboundEffect.EntityDestination : send.Destination, pair, call.ToByteArray());
-    }
-
-    public static byte[] AwaitedAnswer(ByteString entity, ulong token) =>
-        EntityKeys.Owned(EntityTable.AwaitedAnswers, entity.Span, StreamKeys.Number((long)token));
 }

@@ -16,8 +16,6 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
         IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware
 {
-    private const int TimersPerEntry = 256;
-
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
     private EntityTables? _tables;
     private StoredQueues? _queues;
@@ -33,10 +31,19 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     /// <inheritdoc cref="Lanes.Revision"/>
     public long OwedRevision => _formerRevisions + (_tables?.Lanes.Revision ?? 0);
 
-    public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty && !HeadStart.AwaitsTime(Tables)
-        && Tables.DroppedCollections.Earliest == ulong.MaxValue && Tables.Erasures.Earliest == ulong.MaxValue
-        ? new LogTime(Math.Min(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest), ClockReturn.CheckTime(Tables.Catalog)))
-        : default;
+    public LogTime NextDue
+    {
+        get
+        {
+            ulong earliest = ulong.MaxValue;
+            foreach (Feature feature in Feature.All)
+            {
+                earliest = Math.Min(earliest, feature.NextDue(Tables));
+            }
+
+            return new LogTime(earliest);
+        }
+    }
 
     /// <summary>
     /// The horizon takes a jump of the clock for an outage, so a test would never see an idempotency key expire. With a test's clock, in Unix
@@ -62,7 +69,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         {
             { Commit: { } commit } => EntityCommands.Commit(Tables, context, request.Key, commit),
             { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
-            _ => EntityCommands.Answer(Tables, context, request.Key, request.Answer),
+            _ => OutboxWorkFeature.Answer(Tables, context, request.Key, request.Answer),
         };
         return verdict == Verdict.Unspecified ? Refused(result) : Done(verdict, result);
     }
@@ -86,43 +93,16 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         return MachineOutcome.Done;
     }
 
-    public void OnTime(LogTime now)
-    {
-        if (IndexRows.NextToBuild(Tables) is { } index)
-        {
-            IndexRows.BuildStep(Tables, index);
-            Tables.Save();
-        }
-    }
-
     public void OnEntryOfTime(in ApplyContext context)
     {
-        if (Tables.Catalog is { RepairFrom.IsEmpty: false } or { OpenRewinds.Count: > 0 })
+        foreach (Feature feature in Feature.All)
         {
-            ClockReturn.Observe(Tables, context.Time);
-            ClockRepair.Step(Tables, context);
-            Tables.Save();
+            feature.Step(Tables, context);
         }
 
+        // Earlier versions saved only after a step that changed something.
         if (context.MachineVersion >= EntityRequests.SchedulerVersion)
         {
-            if (HeadStart.AwaitsTime(Tables))
-            {
-                Tables.ChangeCatalog().RestoredAt = context.Time.UnixMilliseconds;
-            }
-
-            if (Tables.DroppedCollections.Earliest != ulong.MaxValue)
-            {
-                ItemRows.SweepStep(Tables);
-            }
-
-            if (Tables.Erasures.Earliest != ulong.MaxValue)
-            {
-                Erasures.Step(Tables);
-            }
-
-            TimerFirings.FireDue(Tables, context, TimersPerEntry);
-            Sends.EndOverdueCalls(Tables, context, TimersPerEntry);
             Tables.Save();
         }
     }
@@ -146,21 +126,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     public IStoredQueues? QueuesAt(int machineVersion) =>
         machineVersion >= EntityRequests.SchedulerVersion ? _queues ??= new StoredQueues(this) : null;
 
-    /// <summary>Before version 3, due timers go through the group's outbox.</summary>
-    public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now)
-    {
-        List<(SpaceKey, EmittedEffect)> fired = [];
-        foreach (byte[] due in Tables.DueTimers.TakeThrough(now.UnixMilliseconds, TimersPerEntry))
-        {
-            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
-            TimerRow timer = TimerRows.FindDue(Tables, due);
-            TimerRows.MarkFired(Tables, entity, timer);
-            fired.Add((new SpaceKey([.. entity]), new EmittedEffect(Queues.Messages, "", TimerRows.CallOf(entity, timer).ToByteArray())));
-        }
-
-        Tables.Save();
-        return fired;
-    }
+    public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now) => OutboxWorkFeature.TakeDueTimers(Tables, now);
 
     public IReadOnlyList<QueueStatus> ReadQueues(LogTime now) => OwedListing.ReadQueues(Tables, now);
 
@@ -207,7 +173,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public IStateCapture Partition(KeyRange range, ShardingKind kind)
     {
-        var part = new Part(Tables.EncodeClocks(), Tables.Catalog.ToByteArray(), store.Partition(key => range.Contains(kind, EntityKeys.EntityOf(key)), from: [(byte)EntityTable.AwaitedAnswers]));
+        IStateCapture keys = store.Partition(key => range.Contains(kind, EntityKeys.EntityOf(key)), from: [EntityKeys.FirstMovingTable]);
+        var part = new Part(Tables.EncodeClocks(), Tables.Catalog.ToByteArray(), keys);
         Tables.Recount();
         Tables.Save();
         return part;
@@ -218,12 +185,9 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         using var reader = new BinaryReader(part, Encoding.UTF8, leaveOpen: true);
         Tables.RaiseClocks(reader.ReadBytes(EntityTables.ClocksBytes));
         Catalog catalog = Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32()));
-        Tables.InheritMarks(catalog);
-        foreach (TypeRow arriving in catalog.Rows)
+        foreach (Feature feature in Feature.All)
         {
-            TypeRow own = Tables.ChangeType(IndexRows.PrefixOf(arriving).Span);
-            own.TrimmedThrough = Math.Max(own.TrimmedThrough, arriving.TrimmedThrough);
-            IndexRows.Merge(own, arriving);
+            feature.OnMerge(Tables, catalog);
         }
 
         store.Absorb(part);

@@ -146,8 +146,8 @@ public sealed class EntityMachineTests
 
         MoveHighTo(taker);
         Assert.True(Find().IsIndexIncomplete);
-        _machine.OnTime(new LogTime(_nowMs));
-        _machine.OnTime(new LogTime(_nowMs));
+        LogTheTime();
+        LogTheTime();
 
         Assert.Equal([Bytes(Low), Bytes(High)], Find().Rows.Select(row => row.Key));
         Assert.Equal(LogTime.Never, _machine.NextDue);
@@ -175,8 +175,8 @@ public sealed class EntityMachineTests
         Apply("t/b", State(One));
         Apply(High, State(Two));
         Assert.False(List().HasAllStamps);
-        _machine.OnTime(new LogTime(_nowMs));
-        _machine.OnTime(new LogTime(_nowMs));
+        LogTheTime();
+        LogTheTime();
         Assert.True(List().HasAllStamps);
         Assert.Equal(["01:1", "02:1", ":1"], Counts());
 
@@ -302,6 +302,9 @@ public sealed class EntityMachineTests
     }
 
     /// <summary>The test goes on with the taker.</summary>
+    private void LogTheTime() =>
+        _machine.OnEntryOfTime(new ApplyContext(default, default, new LogTime(_nowMs)) { MachineVersion = _machineVersion });
+
     private void MoveHighTo(EntityMachine taker)
     {
         using var bytes = new MemoryStream();

@@ -10,7 +10,9 @@ internal interface ITimedMachine
     LogTime NextDue { get; }
 
     /// <summary>Does a bounded part of the work that is due.</summary>
-    void OnTime(LogTime now);
+    void OnTime(LogTime now)
+    {
+    }
 
     /// <summary>As <see cref="OnTime"/>, for work that depends on the entry or on the machine's version. It follows that call.</summary>
     void OnEntryOfTime(in ApplyContext context)

@@ -45,7 +45,7 @@ internal static class OutboxAdoption
     private static OwedItem? ItemOf(EntityTables tables, OutboundEffect effect)
     {
         EntityCall call = EntityCall.Parser.ParseFrom(effect.Payload.Span);
-        if (call.AnswerToken != 0 && !tables.Store.Delete(EntityCommands.AwaitedAnswer(call.Key, call.AnswerToken)))
+        if (call.AnswerToken != 0 && !tables.Store.Delete(OutboxWorkFeature.AwaitedAnswer(call.Key, call.AnswerToken)))
         {
             return null;
         }

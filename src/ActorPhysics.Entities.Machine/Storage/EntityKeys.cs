@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
+using System.Collections.Frozen;
 
 namespace ActorPhysics.Entities.Machine;
 
-/// <summary>The tables of the <c>entities</c> machine's store, by the first byte of their keys. docs/design/entities.md describes them.</summary>
+/// <summary>The tables of the <c>entities</c> machine's store, by the first byte of their keys. One <see cref="Feature"/> owns each.</summary>
 internal enum EntityTable : byte
 {
     Clocks = (byte)'!',
@@ -38,8 +39,14 @@ internal enum EntityTable : byte
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>
 internal static class EntityKeys
 {
-    private const int TimedBytes = 1 + sizeof(ulong);
-    private const int ScopedBytes = 1 + sizeof(ushort);
+    /// <summary>What precedes the entity in a key from <see cref="Timed"/>.</summary>
+    public const int TimedBytes = 1 + sizeof(ulong);
+
+    /// <summary>The tables from this one on move with their entities, and those before it belong to the shard.</summary>
+    public const byte FirstMovingTable = (byte)'a';
+
+    private static readonly FrozenDictionary<byte, EntityOffset> EntityOffsets =
+        Feature.All.SelectMany(feature => feature.Tables).ToFrozenDictionary(table => (byte)table.Id, table => table.EntityAt);
 
     public static byte[] Row(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Entities, .. entity];
 
@@ -78,18 +85,7 @@ internal static class EntityKeys
 
     public static ReadOnlySpan<byte> EntityOf(ReadOnlySpan<byte> key)
     {
-        ReadOnlySpan<byte> rest = (EntityTable)key[0] switch
-        {
-            EntityTable.DueTimers or EntityTable.Sweeps or EntityTable.Deadlines or EntityTable.DroppedCollections or EntityTable.Erasures =>
-                key[TimedBytes..],
-            EntityTable.EventFeed => key[EventRows.FeedHeadBytes..],
-            EntityTable.OrderedIndexes => key[^(BinaryPrimitives.ReadUInt16BigEndian(key[^sizeof(ushort)..]) + 1 + sizeof(ushort))..],
-            EntityTable.QueueIndex => key[OwedKeys.RankedBytes..],
-            EntityTable.DeadLetters => key[(1 + EffectIds.Bytes)..],
-            EntityTable.Feed => key[(TimedBytes + sizeof(ulong))..],
-            EntityTable.Indexes => key[(ScopedBytes + BinaryPrimitives.ReadUInt16BigEndian(key[1..]))..],
-            _ => key[1..],
-        };
+        ReadOnlySpan<byte> rest = key[EntityOffsets[key[0]](key)..];
         return rest.IndexOf((byte)0) is var end and >= 0 ? rest[..end] : rest;
     }
 

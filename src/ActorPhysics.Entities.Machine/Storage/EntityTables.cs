@@ -119,17 +119,6 @@ internal sealed class EntityTables
         }
     }
 
-    /// <summary>Keys arrive from a shard with this catalog.</summary>
-    public void InheritMarks(Catalog arriving)
-    {
-        ChangeCatalog().FormerHorizon = Math.Max(Catalog.FormerHorizon, arriving.FormerHorizon);
-        Catalog.RewoundAt = Math.Max(Catalog.RewoundAt, arriving.RewoundAt);
-        Catalog.RestoredClock = Math.Max(Catalog.RestoredClock, arriving.RestoredClock);
-        Catalog.RestoredAt = Math.Max(Catalog.RestoredAt, arriving.RestoredAt);
-        Catalog.RepairFrom = arriving.RepairFrom.IsEmpty ? Catalog.RepairFrom : ClockRepair.Start;
-        ClockReturn.Inherit(Catalog, arriving);
-    }
-
     public byte[] EncodeClocks()
     {
         byte[] clocks = new byte[ClocksBytes];
@@ -198,36 +187,9 @@ internal sealed class EntityTables
     /// <summary>Counts again, after keys have arrived or left.</summary>
     public void Recount()
     {
-        Queues.Recount();
-        (FeedBytes, _isCatalogChanged) = (0, true);
-        foreach (TypeRow type in Catalog.Rows)
+        foreach (Feature feature in Feature.All)
         {
-            (type.Entities, type.Timers, type.FiredTimers) = (0, 0, 0);
-            type.Stamps.Clear();
-        }
-
-        for (StoreCursor row = Scan(EntityTable.Entities); row.MoveNext();)
-        {
-            if (Rows.ReadAt(row) is { Version: not 0 } entity)
-            {
-                ChangeType(EntityKeys.EntityOf(row.Key)).Entities++;
-                StampRows.Recount(this, EntityKeys.EntityOf(row.Key), entity.State.Span);
-            }
-        }
-
-        for (StoreCursor row = Scan(EntityTable.Timers); row.MoveNext();)
-        {
-            TypeRow type = ChangeType(EntityKeys.EntityOf(row.Key));
-            type.Timers++;
-            type.FiredTimers += TimerRow.Parser.ParseFrom(row.Value).IsFired ? 1 : 0;
-        }
-
-        foreach (EntityTable table in (EntityTable[])[EntityTable.Feed, EntityTable.PastStates])
-        {
-            for (StoreCursor row = Scan(table); row.MoveNext();)
-            {
-                FeedBytes += ChangeFeed.CostOf(row.Key, row.Value);
-            }
+            feature.Recount(this);
         }
     }
 }

@@ -13,6 +13,8 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
     /// <summary>No key has an earlier time.</summary>
     public ulong Earliest => _earliest ??= From(0) is var cursor && cursor.MoveNext() ? EntityKeys.TimeOf(cursor.Key) : ulong.MaxValue;
 
+    public bool IsEmpty => Earliest == ulong.MaxValue;
+
     /// <param name="key">Must be absent.</param>
     public void Add(byte[] key, ReadOnlySpan<byte> value = default)
     {
@@ -24,6 +26,14 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
 
     /// <summary>Deletes and returns the first keys up to a time.</summary>
     public IReadOnlyList<byte[]> TakeThrough(ulong time, int limit) => Earliest > time ? [] : Take(time, limit);
+
+    /// <summary>Deletes and returns the first row; nulls if there is none.</summary>
+    public (byte[]? Key, byte[]? Value) TakeFirst()
+    {
+        byte[]? value = null;
+        List<byte[]> first = IsEmpty ? [] : TakeWhile(row => value is null && (value = row.Value.ToArray()) is not null);
+        return (first.FirstOrDefault(), value);
+    }
 
     /// <summary>Deletes and returns keys from the front.</summary>
     public List<byte[]> TakeWhile(Func<StoreCursor, bool> takes)

@@ -97,7 +97,7 @@ internal static class ItemRows
     {
         int rowsLeft = SweptRows;
         int bytesLeft = SweptBytes;
-        while (rowsLeft > 0 && bytesLeft > 0 && TakeDropped(tables) is ({ } dropped, { } from))
+        while (rowsLeft > 0 && bytesLeft > 0 && tables.DroppedCollections.TakeFirst() is ({ } dropped, { } from))
         {
             StoreCursor cursor = tables.Store.Scan(from, EndOf(EntityKeys.EntityOf(dropped), EntityKeys.TimeOf(dropped)));
             List<(byte[] Key, int Bytes)> rows = [];
@@ -116,13 +116,6 @@ internal static class ItemRows
                 tables.DroppedCollections.Add(dropped, rows[^1].Key);
             }
         }
-    }
-
-    private static (byte[]? Row, byte[]? From) TakeDropped(EntityTables tables)
-    {
-        byte[]? from = null;
-        List<byte[]> first = tables.DroppedCollections.TakeWhile(row => from is null && (from = row.Value.ToArray()) is not null);
-        return (first.FirstOrDefault(), from);
     }
 
     private static void Drop(EntityTables tables, ReadOnlySpan<byte> entity, CollectionRow collection) =>

@@ -112,7 +112,7 @@ internal static class EventRows
     {
         var reply = new StreamReply { Outcome = StreamOutcome.Done, Clock = read.ThroughClock };
         ReadOnlySpan<byte> type = read.Tag.Span;
-        bool isErasing = tables.Erasures.Earliest != ulong.MaxValue;
+        bool isErasing = !tables.Erasures.IsEmpty;
         StoreCursor cursor = tables.Store.Scan(
             EntityKeys.After(FeedKeyOf(type, read.AfterClock, read.AfterGroup)),
             EntityKeys.After(FeedKeyOf(type, read.ThroughClock, ulong.MaxValue)));

@@ -17,6 +17,8 @@ internal static class Receipts
     // Fewer bytes of old replies stay in an entity's row until its next change.
     private const int SweptFromBytes = 256;
 
+    public static bool HasData(CallReply reply) => !reply.IsErased && (!reply.Json.IsEmpty || reply.Reason.Length > 0);
+
     /// <summary>What a call gets in place of being run; null if it is new.</summary>
     /// <param name="isOtherRequest">Whether its idempotency key was used for another request.</param>
     public static CallReply? FirstReply(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, out bool isOtherRequest)
@@ -60,7 +62,7 @@ internal static class Receipts
         if (!origin.Receipt.IsEmpty && reply.Kind != ReplyKind.Failed)
         {
             long before = tables.Store.Count;
-            ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && Erasures.HasData(reply) ? tables.Clock : 0;
+            ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && HasData(reply) ? tables.Clock : 0;
             var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
             bool isMessage = origin.Receipt[0] == 'm';
             receipt.KeptThrough = tables.TestClock is not null && !isMessage ? now.UnixMilliseconds + KeyLifetimeMs : 0;

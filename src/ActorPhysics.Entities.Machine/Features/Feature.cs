@@ -1,0 +1,95 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>One commit of one entity, while it is applied.</summary>
+/// <param name="Row">The entity's row with its state. It is saved after <see cref="Feature.AfterCommit"/>.</param>
+internal readonly record struct EntityWrite(EntityTables Tables, ApplyContext Context, ByteString Key, EntityRow Row, Commit Commit)
+{
+    public ReadOnlySpan<byte> Entity => Key.Span;
+}
+
+/// <summary>
+/// A part of the entity machine that owns some tables. It keeps no state outside the store, so a snapshot and a backup have all of it. See
+/// CONTRIBUTING.md for how to add one.
+/// </summary>
+internal abstract class Feature
+{
+    /// <summary>What <see cref="NextDue"/> returns while a job has steps left.</summary>
+    protected const ulong AtOnce = 0;
+
+    protected const ulong Never = ulong.MaxValue;
+
+    /// <summary>Each call goes to the features in this order. They draw from the shard's clock, so the order decides replicated state.</summary>
+    public static Feature[] All { get; } =
+    [
+        new ClocksFeature(),
+        new StatesFeature(),
+        new ReceiptsFeature(),
+        new FeedFeature(),
+        new IndexesFeature(),
+        new EventsFeature(),
+        new CollectionsFeature(),
+        new ErasuresFeature(),
+        new TimersFeature(),
+        new OwedWorkFeature(),
+        new OutboxWorkFeature(),
+    ];
+
+    public abstract Table[] Tables { get; }
+
+    /// <summary>The commit has passed its check.</summary>
+    public virtual void BeforeCommit(in EntityWrite write)
+    {
+    }
+
+    /// <summary>An outcome erases the entity. This comes before anything else of that outcome, and <see cref="OnDelete"/> follows.</summary>
+    /// <param name="rest">Takes the work that exceeds one step, for <see cref="ContinueErasure"/>.</param>
+    public virtual void OnErase(in EntityWrite write, ErasureRow rest)
+    {
+    }
+
+    /// <summary>Does one bounded step of what <see cref="OnErase"/> has left. Returns whether there is more.</summary>
+    /// <param name="clock">Of the erasure. What the entity has stored since then stays.</param>
+    public virtual bool ContinueErasure(EntityTables tables, ReadOnlySpan<byte> entity, ErasureRow rest, ulong clock) => false;
+
+    public virtual void OnDelete(in EntityWrite write)
+    {
+    }
+
+    /// <summary>Stores the feature's part of an outcome. The row has the outcome's state by now.</summary>
+    /// <param name="ids">Null if the outcome has no timers or sends, and before version 3 of the machine.</param>
+    public virtual void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
+    {
+    }
+
+    /// <param name="before">The state before the commit; empty if the entity did not exist.</param>
+    public virtual void AfterCommit(in EntityWrite write, ByteString before)
+    {
+    }
+
+    /// <summary>Deletes a little of what has expired, in proportion to the outcomes that a commit has stored.</summary>
+    public virtual void Expire(EntityTables tables, int outcomes)
+    {
+    }
+
+    /// <summary>Keys are about to arrive from a shard with this catalog. <see cref="Recount"/> follows.</summary>
+    public virtual void OnMerge(EntityTables tables, Catalog arriving)
+    {
+    }
+
+    /// <summary>Keys have arrived or left, in a split or a merge.</summary>
+    public virtual void Recount(EntityTables tables)
+    {
+    }
+
+    /// <summary>When the leader must log its time for <see cref="Step"/>, in Unix milliseconds.</summary>
+    public virtual ulong NextDue(EntityTables tables) => Never;
+
+    /// <summary>Does a bounded part of the feature's background work, if any is due.</summary>
+    public virtual void Step(EntityTables tables, in ApplyContext context)
+    {
+    }
+}

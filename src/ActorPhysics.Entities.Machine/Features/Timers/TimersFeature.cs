@@ -1,0 +1,72 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The entities' timers. One that is due becomes owed work.</summary>
+internal sealed class TimersFeature : Feature
+{
+    /// <summary>Also of deadlines. It decides replicated state, so it cannot change.</summary>
+    public const int DuePerStep = 256;
+
+    public override Table[] Tables =>
+    [
+        Table.BesideState(EntityTable.Timers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing),
+        Table.BesideState(EntityTable.DueTimers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
+    ];
+
+    public override void OnErase(in EntityWrite write, ErasureRow rest)
+    {
+        foreach (TimerRow timer in TimerRows.ReadAll(write.Tables, write.Entity))
+        {
+            ReadOnlySpan<byte> firing = (timer.IsDead ? EffectIds.OfFiring(write.Entity, timer) : timer.DeadLetter).Span;
+            DeadLetters.Remove(write.Tables, OwedKeys.Dead(firing, write.Entity));
+        }
+    }
+
+    public override void OnDelete(in EntityWrite write) => TimerRows.CancelAll(write.Tables, write.Entity);
+
+    public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
+    {
+        for (int i = 0; i < outcome.Timers.Count; i++)
+        {
+            TimerRow timer = outcome.Timers[i];
+            if (ids is not null && timer.Message is not null)
+            {
+                ClockRepair.UseLogTime(timer, write.Context.Time);
+                timer.Cause = ids.Next($"timer\0{timer.Name}");
+                timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
+                timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, write.Context.Time);
+            }
+
+            TimerRows.Replace(write.Tables, write.Entity, timer, write.Context.Time);
+        }
+    }
+
+    public override void Recount(EntityTables tables)
+    {
+        foreach (TypeRow type in tables.ChangeCatalog().Rows)
+        {
+            type.Timers = 0;
+            type.FiredTimers = 0;
+        }
+
+        for (StoreCursor row = tables.Scan(EntityTable.Timers); row.MoveNext();)
+        {
+            TypeRow type = tables.ChangeType(EntityKeys.EntityOf(row.Key));
+            type.Timers++;
+            type.FiredTimers += TimerRow.Parser.ParseFrom(row.Value).IsFired ? 1 : 0;
+        }
+    }
+
+    public override ulong NextDue(EntityTables tables) => tables.DueTimers.Earliest;
+
+    public override void Step(EntityTables tables, in ApplyContext context)
+    {
+        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        {
+            TimerFirings.FireDue(tables, context, DuePerStep);
+        }
+    }
+}

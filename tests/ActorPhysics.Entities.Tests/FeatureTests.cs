@@ -1,0 +1,189 @@
+using System.Buffers;
+using System.Text;
+using System.Text.RegularExpressions;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Entities.Tests.Scheduling;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Tests;
+
+/// <summary>Holds each table to what its feature says of it. The rows are told apart by their bytes, and not by the machine's own code.</summary>
+public sealed partial class FeatureTests
+{
+    // Every piece of the person's data has a word that begins with "secret". The neighbour lies before the point of the split.
+    private const string Person = "t/person";
+    private const string Neighbour = "t/alone";
+
+    // These have rows only in the middle of a large job, or under an earlier version of the machine.
+    private static readonly EntityTable[] Transient = [EntityTable.Erasures, EntityTable.AwaitedAnswers];
+
+    private static readonly Table[] Tables = [.. Feature.All.SelectMany(feature => feature.Tables)];
+    private static readonly Table[] Moving = Array.FindAll(Tables, table => table.MovesWithEntity);
+
+    private readonly TestShard _shard = new(EntityMachine.Definition.Version);
+
+    public FeatureTests()
+    {
+        Commit(Neighbour, new Outcome { State = Bytes("{}") });
+        Fill();
+    }
+
+    [Fact]
+    public void Each_table_has_one_feature_that_answers_for_it()
+    {
+        Assert.Equal(Enum.GetValues<EntityTable>().Order(), Tables.Select(table => table.Id).Order());
+        Assert.All(Tables, table => Assert.Equal(table.MovesWithEntity, (byte)table.Id >= EntityKeys.FirstMovingTable));
+    }
+
+    [Fact]
+    public void The_person_has_rows_in_every_table() =>
+        Assert.DoesNotContain(Moving.Select(table => table.Id).Except(Transient), id => RowsOf(_shard.Machine, id) is []);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_deletion_and_an_erasure_leave_what_each_table_says(bool erases)
+    {
+        Commit(Person, new Outcome { Deleted = true, Erases = erases });
+        _shard.Wait(1);
+
+        Assert.All(Moving.ExceptBy(Transient, table => table.Id), table =>
+        {
+            string[] rows = RowsOf(_shard.Machine, table.Id);
+            Remains found = rows is [] ? Remains.Nothing : SecretsIn(rows).Count == 0 ? Remains.RowsWithoutData : Remains.Data;
+            Assert.Equal((table.Id, erases ? table.AfterErasure : table.AfterDeletion), (table.Id, found));
+        });
+    }
+
+    [Fact]
+    public void An_export_has_the_data_of_the_tables_that_say_so()
+    {
+        var page = new ArrayBufferWriter<byte>();
+        _shard.Machine.Query(new EntityRequest { Scan = new Scan { Prefix = Bytes("t/"), Limit = 10 } }.ToByteArray(), page);
+        HashSet<string> exported = SecretsIn([Encoding.Latin1.GetString(page.WrittenSpan)]);
+
+        // The replies in an entity's row are not a part of its state.
+        string[] declared = [.. Moving.Where(table => table.IsExported).SelectMany(table => RowsOf(_shard.Machine, table.Id))];
+        Assert.Equal(SecretsIn(declared).Except(["secret-call"]).Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Putting_a_state_back_replaces_the_data_of_the_tables_that_say_so()
+    {
+        Dictionary<EntityTable, HashSet<string>> before = Moving.ToDictionary(table => table.Id, SecretsOf);
+
+        Commit(Person, new Outcome { State = Bytes("""{"name":"earlier"}""") });
+
+        Assert.All(Moving, table => Assert.True(
+            table.IsPutBack ? !SecretsOf(table).Contains("secret-name") : SecretsOf(table).IsSupersetOf(before[table.Id]), $"{table.Id}"));
+
+        HashSet<string> SecretsOf(Table table) => SecretsIn(RowsOf(_shard.Machine, table.Id));
+    }
+
+    [Fact]
+    public void A_split_and_a_merge_move_every_row_with_its_entity()
+    {
+        string[][] before = AllRowsOf(_shard.Machine);
+        var other = new EntityMachine(new StateStore());
+
+        MovePerson(_shard.Machine, other);
+        Assert.All(AllRowsOf(_shard.Machine), Assert.Empty);
+        Assert.Equal(before, AllRowsOf(other));
+
+        MovePerson(other, _shard.Machine);
+        Assert.Equal(before, AllRowsOf(_shard.Machine));
+        Assert.Equal((2, 1), (_shard.Machine.Tables.Catalog.Rows[0].Entities, _shard.Machine.Tables.Catalog.Rows[0].Timers));
+    }
+
+    [Fact]
+    public void A_backup_has_every_row() => Assert.Equal(AllRowsOf(_shard.Machine), AllRowsOf(_shard.Restore(incarnation: 8).Machine));
+
+    private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
+
+    private static Message MessageWith(string secret) => new() { Name = "Note", Json = Bytes(secret) };
+
+    private static HashSet<string> SecretsIn(string[] rows) => [.. rows.SelectMany(row => Secret().Matches(row)).Select(match => match.Value)];
+
+    private static string[][] AllRowsOf(EntityMachine machine) => Array.ConvertAll(Moving, table => RowsOf(machine, table.Id));
+
+    /// <summary>The keys and values of the person's rows.</summary>
+    private static string[] RowsOf(EntityMachine machine, EntityTable table)
+    {
+        List<string> rows = [];
+        for (StoreCursor row = machine.Tables.Scan(table); row.MoveNext();)
+        {
+            if (row.Key.IndexOf(Bytes(Person).Span) >= 0)
+            {
+                rows.Add($"{Encoding.Latin1.GetString(row.Key)} {Encoding.Latin1.GetString(row.Value)}");
+            }
+        }
+
+        return [.. rows];
+    }
+
+    private static void MovePerson(EntityMachine giver, EntityMachine taker)
+    {
+        using var bytes = new MemoryStream();
+        using (IStateCapture part = giver.Partition(KeyRange.TryCreate(KeyPoint.At(SpaceKey.OfText("t/m")), null)!.Value, ShardingKind.Ordered))
+        {
+            part.WriteTo(bytes);
+        }
+
+        bytes.Position = 0;
+        taker.Absorb(bytes);
+    }
+
+    [GeneratedRegex("secret-(name|call|key|item|event|timer|dead|message|question)", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture)]
+    private static partial Regex Secret();
+
+    /// <summary>A new feature stores something of the person here.</summary>
+    private void Fill()
+    {
+        string large = $$"""{"name":"secret-name","padding":"{{new string('a', 3000)}}","count":0}""";
+        Commit(Person, new Outcome { State = Bytes(large), Sends = { new Send { Destination = "mail", Message = MessageWith("secret-dead") } } });
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("Refused."));
+        _shard.Plan();
+
+        var question = new Send { Entity = Bytes(Neighbour), Message = MessageWith("secret-question"), WantsAnswer = true };
+        var call = new Send { Destination = "cards", Message = MessageWith("secret-message"), Name = "pay", Deadline = TestShard.Start + 60_000 };
+        var item = new Item { Key = Bytes("k"), Value = Bytes("secret-item") };
+        Commit(Person, new Outcome
+        {
+            Patch = PatchOf(large, count: 1),
+            Origin = new Origin { Receipt = Bytes("kfirst") },
+            Reply = new CallReply { Json = Bytes("secret-key") },
+            Events = { MessageWith("secret-event") },
+            Timers = { new TimerRow { Name = "later", Due = TestShard.Start + 60_000, Message = MessageWith("secret-timer") } },
+            Collections = { new CollectionEdits { Name = "kept", Items = { item } }, new CollectionEdits { Name = "cleared", Items = { item } } },
+            Sends = { call, new Send(call) { Name = "" }, new Send(question) { WantsAnswer = false, Questions = { question } } },
+        });
+        Commit(Person, new Outcome
+        {
+            Patch = PatchOf(large.Replace(":0", ":1", StringComparison.Ordinal), count: 2),
+            Origin = new Origin { Caller = 1, Sequence = 1, SentAt = TestShard.Start },
+            Reply = new CallReply { Json = Bytes($"secret-call{new string(' ', 300)}") },
+            Collections = { new CollectionEdits { Name = "cleared", Clears = true } },
+        });
+
+        static ByteString PatchOf(string state, int count) =>
+            ByteString.CopyFrom(StatePatch.TryCreate(Bytes(state).Span, Bytes($"{state[..^2]}{count}}}").Span, maxBytes: 100));
+    }
+
+    private void Commit(string entity, Outcome outcome)
+    {
+        ulong version = _shard.Machine.Tables.RowOf(Bytes(entity).Span).Version;
+        var commit = new Commit
+        {
+            ExpectedVersion = version,
+            Version = version + 1,
+            Outcomes = { outcome },
+            Indexes = { "name" },
+            OrderedIndexes = { SortKeys.NameOf([(SortKind.Text, "name")]) },
+        };
+        Assert.Equal(Verdict.Done, _shard.Apply(new EntityRequest { Key = Bytes(entity), Commit = commit }));
+    }
+}
