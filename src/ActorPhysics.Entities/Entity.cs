@@ -3,9 +3,6 @@ using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>A request whose handler returns <typeparamref name="TReply"/>. A message without a reply needs no interface.</summary>
-public interface IRequest<TReply>;
-
 /// <summary>What all entities can do. Derive from <see cref="Entity{TState}"/>.</summary>
 public abstract class Entity
 {
@@ -126,7 +123,3 @@ public abstract class Entity<TState> : Entity
         set => Context.State = value ?? throw new ArgumentNullException(nameof(value), "To remove the state, call Delete.");
     }
 }
-
-/// <summary>Lets <see cref="EntityStates{TState}.FindAsync"/> search by this member of a state: a string, whole number, bool, enum, Guid or DateOnly, or a collection of them.</summary>
-[AttributeUsage(AttributeTargets.Property | AttributeTargets.Field)]
-public sealed class IndexedAttribute : Attribute;

@@ -11,7 +11,8 @@ public sealed class ProjectArrowTests
         ["Templates"] = [],
         ["Protocol"] = ["Core"],
         ["Checking"] = ["Core"],
-        ["Wire"] = ["Core", "Protocol"],
+        ["Contracts"] = [],
+        ["Wire"] = ["Contracts", "Core", "Protocol"],
         ["Analyzers"] = [],
         ["Actors"] = ["Core", "Protocol", "Wire", "Analyzers"],
         ["Effects"] = ["Core", "Protocol", "Wire", "Actors"],
@@ -49,6 +50,7 @@ public sealed class ProjectArrowTests
     [InlineData("Core")]
     [InlineData("Protocol")]
     [InlineData("Checking")]
+    [InlineData("Contracts")]
     public void A_pure_project_has_no_packages_of_its_own(string project) => Assert.Empty(Elements(project, "PackageReference"));
 
     [Fact]

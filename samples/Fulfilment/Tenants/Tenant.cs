@@ -1,7 +1,7 @@
 namespace ActorPhysics.Samples.Fulfilment;
 
 /// <summary>The tenant travels as a request value, and each entity's id begins with the tenant that owns it.</summary>
-public static class Tenant
+internal static class Tenant
 {
     private const string ValueName = "tenant";
 

@@ -1,7 +1,7 @@
 namespace ActorPhysics.Samples.Fulfilment;
 
 /// <summary>Guards every handler on the nodes, and every read in the front end.</summary>
-public sealed class TenantFilter : IEntityFilter, IEntityReadFilter
+internal sealed class TenantFilter : IEntityFilter, IEntityReadFilter
 {
     /// <summary>Timers, messages and answers carry the tenant of the request that caused them, so they are checked too.</summary>
     public ValueTask InvokeAsync(EntityInvocation call, Func<ValueTask> handle) =>

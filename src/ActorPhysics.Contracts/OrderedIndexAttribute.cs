@@ -1,7 +1,7 @@
 namespace ActorPhysics.Entities;
 
 /// <summary>
-/// Lets <see cref="EntityStates{TState}.Where"/> find, order and count states by up to four members: those that a query compares for equality
+/// Lets <c>Where</c> find, order and count states by up to four members: those that a query compares for equality
 /// come first, and then the one for its range and order. See docs/entities-queries.md.
 /// </summary>
 /// <param name="members">Their names, as in <c>nameof(Customer), nameof(PlacedAt)</c>.</param>
