@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Xml.Linq;
 
 namespace ActorPhysics.Architecture.Tests;
@@ -73,6 +74,22 @@ public sealed class ProjectArrowTests
         string[] worldly = ["System.Threading", "System.Net", "System.IO.Pipelines", "System.Console", "System.Diagnostics.Process", "Google.Protobuf", "Microsoft.Extensions"];
         IEnumerable<string> used = inside.Assembly.GetReferencedAssemblies().Select(name => name.Name!);
         Assert.DoesNotContain(used, name => worldly.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_service_loads_no_history_checker()
+    {
+        HashSet<string> loaded = [];
+        for (var next = new Stack<string>(["ActorPhysics.Akka", "ActorPhysics.Http"]); next.TryPop(out string? name);)
+        {
+            if (name.StartsWith("ActorPhysics.", StringComparison.Ordinal) && loaded.Add(name))
+            {
+                Array.ForEach(Assembly.Load(name).GetReferencedAssemblies(), used => next.Push(used.Name!));
+            }
+        }
+
+        Assert.Contains("ActorPhysics.Node", loaded);
+        Assert.DoesNotContain("ActorPhysics.Checking", loaded);
     }
 
     private static IEnumerable<string> References(string project) => Elements(project, "ProjectReference")

@@ -2,8 +2,9 @@ using ActorPhysics.Checking;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Models;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Diagnostics;
 
-namespace ActorPhysics.Hosting.Diagnostics;
+namespace ActorPhysics.Cli.Diagnose;
 
 /// <summary>A request that a receiver of effects answered.</summary>
 /// <param name="Line">Its place in the receiver's history, from 1.</param>
