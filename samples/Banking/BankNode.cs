@@ -19,7 +19,7 @@ internal static class BankNode
         builder.Logging.AddSimpleConsole(console => (console.SingleLine, console.TimestampFormat) = (true, "HH:mm:ss.fff "));
         builder.Configuration.AddHocon(settings);
         builder.Services.AddSingleton<IDiskListener>(new SlowDisk(settings));
-        builder.Services.AddActorPhysics(builder.Configuration, machines => machines.Add("bank", () => new Bank(), BankJson.Default));
+        builder.Services.AddStandaloneActorPhysics(builder.Configuration, machines => machines.Add("bank", () => new Bank(), BankJson.Default));
         await builder.Build().RunAsync();
         return Environment.ExitCode;
     }

@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Akka;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Http.Json;
@@ -53,6 +55,13 @@ public static class ActorPhysicsBuilderExtensions
 
         AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka, IServiceProvider services)
         {
+            if (builder.Services.Any(service => service.ServiceType == typeof(Node)))
+            {
+                throw new PhysicsConfigurationException(
+                    "The application adds two nodes: builder.AddActorPhysics starts one in Akka.NET, and builder.Services.AddStandaloneActorPhysics, "
+                    + "or builder.Services.AddActorPhysics, starts a standalone one. Remove one of the calls.");
+            }
+
             akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory()).AddHocon(Hocon, HoconAddMode.Prepend);
             beforeNode?.Invoke(akka, services);
             var options = new ActorPhysicsOptions();

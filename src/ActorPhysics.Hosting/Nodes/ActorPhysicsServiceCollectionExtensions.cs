@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Effects;
@@ -11,18 +12,18 @@ using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds an ActorPhysics node to a host.</summary>
+/// <summary>Adds a standalone ActorPhysics node, which needs no Akka.NET, to a host.</summary>
 public static class ActorPhysicsServiceCollectionExtensions
 {
     /// <summary>Adds a node configured by the section <c>actorphysics</c> of the host's configuration (see <c>AddHocon</c>).</summary>
     /// <param name="machines">Registers the state machines that groups name; <c>kv</c> and <c>register</c> are there already.</param>
     /// <exception cref="ConfigurationException">The section has mistakes: all of them are listed.</exception>
-    public static IServiceCollection AddActorPhysics(
+    public static IServiceCollection AddStandaloneActorPhysics(
         this IServiceCollection services, IConfiguration configuration, Action<StateMachineRegistry>? machines = null) =>
-        services.AddActorPhysics(NodeOptions.FromConfiguration(configuration), machines);
+        services.AddStandaloneActorPhysics(NodeOptions.FromConfiguration(configuration), machines);
 
     /// <summary>Adds a node with these options.</summary>
-    public static IServiceCollection AddActorPhysics(
+    public static IServiceCollection AddStandaloneActorPhysics(
         this IServiceCollection services, NodeOptions options, Action<StateMachineRegistry>? machines = null)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -40,6 +41,18 @@ public static class ActorPhysicsServiceCollectionExtensions
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<NodeHostedService>());
         return services;
     }
+
+    /// <summary>The former name of <c>AddStandaloneActorPhysics</c>. On the application's builder, that name starts Akka.NET.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IServiceCollection AddActorPhysics(
+        this IServiceCollection services, IConfiguration configuration, Action<StateMachineRegistry>? machines = null) =>
+        services.AddStandaloneActorPhysics(configuration, machines);
+
+    /// <summary>The former name of <c>AddStandaloneActorPhysics</c>. On the application's builder, that name starts Akka.NET.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IServiceCollection AddActorPhysics(
+        this IServiceCollection services, NodeOptions options, Action<StateMachineRegistry>? machines = null) =>
+        services.AddStandaloneActorPhysics(options, machines);
 
     /// <summary>Registers the deliverer of one destination's effects (docs/operations/effects.md).</summary>
     /// <param name="destination">The name that state machines pass to <c>Emit</c>.</param>

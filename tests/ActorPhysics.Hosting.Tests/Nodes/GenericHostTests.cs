@@ -23,7 +23,8 @@ public sealed class GenericHostTests
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration.AddHocon(file);
         builder.Services.AddLogging(logging => logging.ClearProviders());
-        builder.Services.AddActorPhysics(builder.Configuration, machines => machines.Add("fragile", () => new FragileCounter(isFragile: false)));
+        builder.Services.AddStandaloneActorPhysics(
+            builder.Configuration, machines => machines.Add("fragile", () => new FragileCounter(isFragile: false)));
 
         using IHost host = builder.Build();
         await host.StartAsync().Within();
@@ -43,7 +44,7 @@ public sealed class GenericHostTests
         await using var cluster = new TestCluster(nodes: 1);
         var disk = new SyncCounter();
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
-        builder.Services.AddSingleton<IDiskListener>(disk).AddActorPhysics(cluster.OptionsOf(1));
+        builder.Services.AddSingleton<IDiskListener>(disk).AddStandaloneActorPhysics(cluster.OptionsOf(1));
         using IHost host = builder.Build();
         await host.StartAsync().Within();
         ActorPhysicsClient client = await cluster.ConnectAsync();
@@ -64,7 +65,7 @@ public sealed class GenericHostTests
             .AddInMemoryCollection([new("actorphysics:node:idd", "1")])
             .Build();
 
-        var refusal = Assert.Throws<ConfigurationException>(() => new ServiceCollection().AddActorPhysics(configuration));
+        var refusal = Assert.Throws<ConfigurationException>(() => new ServiceCollection().AddStandaloneActorPhysics(configuration));
 
         Assert.Contains("idd", refusal.Message, StringComparison.Ordinal);
     }

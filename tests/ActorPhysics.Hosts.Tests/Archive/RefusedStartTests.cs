@@ -4,6 +4,7 @@ using ActorPhysics.Akka;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Wire.Archive;
@@ -59,6 +60,9 @@ public sealed class RefusedStartTests : IDisposable
     }
 
     [Fact]
+    public Task Both_hosts_in_one_application_are_refused_in_one_line() => AssertRefusedAsync("adds two nodes", "new", "--WithStandalone=true");
+
+    [Fact]
     public Task A_wrong_web_address_is_refused_in_one_line() =>
         AssertRefusedAsync("The web server cannot start", "new", "--urls=http://127.0.0.1:99999", "--Logging:LogLevel:Default=None");
 
@@ -105,6 +109,14 @@ public sealed class RefusedStartTests : IDisposable
                 physics.AddGroup("main");
             }
         }, (akka, _) => akka.AddHocon("actorphysics.archive.interval = 200 ms", HoconAddMode.Prepend));
+        if (builder.Configuration["WithStandalone"] is not null)
+        {
+            builder.Services.AddStandaloneActorPhysics(NodeOptions.FromText("""
+                actorphysics.cluster.nodes = [ { id = 1, name = only, address = "127.0.0.1:1" } ]
+                actorphysics.groups = [ { id = 1, name = main, machine = kv, members = [1] } ]
+                """));
+        }
+
         return builder.Build().UseActorPhysics();
     }
 
