@@ -14,7 +14,7 @@ namespace ActorPhysics.Entities.Tests;
 /// <summary>Holds each table to what its feature says of it. The rows are told apart by their bytes, and not by the machine's own code.</summary>
 public sealed partial class FeatureTests
 {
-    // Every piece of the person's data has a word that begins with "secret". The neighbour lies before the point of the split.
+    // Every piece of the person's data has the form "secret-word!". The neighbour lies before the point of the split.
     private const string Person = "t/person";
     private const string Neighbour = "t/alone";
 
@@ -68,7 +68,7 @@ public sealed partial class FeatureTests
 
         // The replies in an entity's row are not a part of its state.
         string[] declared = [.. Moving.Where(table => table.IsExported).SelectMany(table => RowsOf(_shard.Machine, table.Id))];
-        Assert.Equal(SecretsIn(declared).Except(["secret-call"]).Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
+        Assert.Equal(SecretsIn(declared).Except(["secret-call!"]).Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed partial class FeatureTests
         Commit(Person, new Outcome { State = Bytes("""{"name":"earlier"}""") });
 
         Assert.All(Moving, table => Assert.True(
-            table.IsPutBack ? !SecretsOf(table).Contains("secret-name") : SecretsOf(table).IsSupersetOf(before[table.Id]), $"{table.Id}"));
+            table.IsPutBack ? !SecretsOf(table).Contains("secret-name!") : SecretsOf(table).IsSupersetOf(before[table.Id]), $"{table.Id}"));
 
         HashSet<string> SecretsOf(Table table) => SecretsIn(RowsOf(_shard.Machine, table.Id));
     }
@@ -137,27 +137,27 @@ public sealed partial class FeatureTests
         taker.Absorb(bytes);
     }
 
-    [GeneratedRegex("secret-(name|call|key|item|event|timer|dead|message|question)", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture)]
+    [GeneratedRegex("secret-[a-z]+!", RegexOptions.NonBacktracking)]
     private static partial Regex Secret();
 
     /// <summary>A new feature stores something of the person here.</summary>
     private void Fill()
     {
-        string large = $$"""{"name":"secret-name","padding":"{{new string('a', 3000)}}","count":0}""";
-        Commit(Person, new Outcome { State = Bytes(large), Sends = { new Send { Destination = "mail", Message = MessageWith("secret-dead") } } });
+        string large = $$"""{"name":"secret-name!","padding":"{{new string('a', 3000)}}","count":0}""";
+        Commit(Person, new Outcome { State = Bytes(large), Sends = { new Send { Destination = "mail", Message = MessageWith("secret-dead!") } } });
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("Refused."));
         _shard.Plan();
 
-        var question = new Send { Entity = Bytes(Neighbour), Message = MessageWith("secret-question"), WantsAnswer = true };
-        var call = new Send { Destination = "cards", Message = MessageWith("secret-message"), Name = "pay", Deadline = TestShard.Start + 60_000 };
-        var item = new Item { Key = Bytes("k"), Value = Bytes("secret-item") };
+        var question = new Send { Entity = Bytes(Neighbour), Message = MessageWith("secret-question!"), WantsAnswer = true };
+        var call = new Send { Destination = "cards", Message = MessageWith("secret-message!"), Name = "pay", Deadline = TestShard.Start + 60_000 };
+        var item = new Item { Key = Bytes("k"), Value = Bytes("secret-item!") };
         Commit(Person, new Outcome
         {
             Patch = PatchOf(large, count: 1),
             Origin = new Origin { Receipt = Bytes("kfirst") },
-            Reply = new CallReply { Json = Bytes("secret-key") },
-            Events = { MessageWith("secret-event") },
-            Timers = { new TimerRow { Name = "later", Due = TestShard.Start + 60_000, Message = MessageWith("secret-timer") } },
+            Reply = new CallReply { Json = Bytes("secret-key!") },
+            Events = { MessageWith("secret-event!") },
+            Timers = { new TimerRow { Name = "later", Due = TestShard.Start + 60_000, Message = MessageWith("secret-timer!") } },
             Collections = { new CollectionEdits { Name = "kept", Items = { item } }, new CollectionEdits { Name = "cleared", Items = { item } } },
             Sends = { call, new Send(call) { Name = "" }, new Send(question) { WantsAnswer = false, Questions = { question } } },
         });
@@ -165,7 +165,7 @@ public sealed partial class FeatureTests
         {
             Patch = PatchOf(large.Replace(":0", ":1", StringComparison.Ordinal), count: 2),
             Origin = new Origin { Caller = 1, Sequence = 1, SentAt = TestShard.Start },
-            Reply = new CallReply { Json = Bytes($"secret-call{new string(' ', 300)}") },
+            Reply = new CallReply { Json = Bytes($"secret-call!{new string(' ', 300)}") },
             Collections = { new CollectionEdits { Name = "cleared", Clears = true } },
         });
 
