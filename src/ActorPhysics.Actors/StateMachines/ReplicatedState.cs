@@ -161,9 +161,6 @@ public sealed class ReplicatedState
     /// <summary>What a snapshot or a parcel of an earlier release held and this build did not read; null if nothing. A new snapshot would drop it for good.</summary>
     internal string? Unread { get => field ?? _contents.Keys?.Unread; init; }
 
-    /// <summary>The built-in machines have formats of their own.</summary>
-    internal bool MayUseJson => !Definition.IsBuiltIn;
-
     /// <summary>Null for a state in memory.</summary>
     internal StateDatabase? Database => Definition.DatabaseOf(Machine);
 
