@@ -6,8 +6,11 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Entities.Tests.Scheduling;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
+using Google.Protobuf.Reflection;
 
 namespace ActorPhysics.Entities.Tests;
 
@@ -17,6 +20,11 @@ public sealed partial class FeatureTests
     // Every piece of the person's data has the form "secret-word!". The neighbour lies before the point of the split.
     private const string Person = "t/person";
     private const string Neighbour = "t/alone";
+
+    // It lies in an entity's row, and is no part of its state.
+    private const string ReplyInRow = "secret-call!";
+
+    private static readonly string LargeState = $$"""{"name":"secret-name!","padding":"{{new string('a', 3000)}}","count":0}""";
 
     // These have rows only in the middle of a large job, or under an earlier version of the machine.
     private static readonly EntityTable[] Transient = [EntityTable.Erasures, EntityTable.AwaitedAnswers];
@@ -28,8 +36,10 @@ public sealed partial class FeatureTests
 
     public FeatureTests()
     {
-        Commit(Neighbour, new Outcome { State = Bytes("{}") });
-        Fill();
+        GiveDeadLetter(Neighbour);
+        GiveDeadLetter(Person);
+        Fill(Neighbour);
+        Fill(Person);
     }
 
     [Fact]
@@ -48,9 +58,13 @@ public sealed partial class FeatureTests
     [InlineData(true)]
     public void A_deletion_and_an_erasure_leave_what_each_table_says(bool erases)
     {
+        _shard.Wait(1);
+        string[][] neighbours = AllRowsOf(_shard.Machine, Neighbour);
+
         Commit(Person, new Outcome { Deleted = true, Erases = erases });
         _shard.Wait(1);
 
+        Assert.Equal(neighbours, AllRowsOf(_shard.Machine, Neighbour));
         Assert.All(Moving.ExceptBy(Transient, table => table.Id), table =>
         {
             string[] rows = RowsOf(_shard.Machine, table.Id);
@@ -66,9 +80,8 @@ public sealed partial class FeatureTests
         _shard.Machine.Query(new EntityRequest { Scan = new Scan { Prefix = Bytes("t/"), Limit = 10 } }.ToByteArray(), page);
         HashSet<string> exported = SecretsIn([Encoding.Latin1.GetString(page.WrittenSpan)]);
 
-        // The replies in an entity's row are not a part of its state.
         string[] declared = [.. Moving.Where(table => table.IsExported).SelectMany(table => RowsOf(_shard.Machine, table.Id))];
-        Assert.Equal(SecretsIn(declared).Except(["secret-call!"]).Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
+        Assert.Equal(SecretsIn(declared).Except([ReplyInRow]).Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -79,7 +92,7 @@ public sealed partial class FeatureTests
         Commit(Person, new Outcome { State = Bytes("""{"name":"earlier"}""") });
 
         Assert.All(Moving, table => Assert.True(
-            table.IsPutBack ? !SecretsOf(table).Contains("secret-name!") : SecretsOf(table).IsSupersetOf(before[table.Id]), $"{table.Id}"));
+            table.IsPutBack ? SecretsOf(table).IsSubsetOf([ReplyInRow]) : SecretsOf(table).IsSupersetOf(before[table.Id]), $"{table.Id}"));
 
         HashSet<string> SecretsOf(Table table) => SecretsIn(RowsOf(_shard.Machine, table.Id));
     }
@@ -96,7 +109,29 @@ public sealed partial class FeatureTests
 
         MovePerson(other, _shard.Machine);
         Assert.Equal(before, AllRowsOf(_shard.Machine));
-        Assert.Equal((2, 1), (_shard.Machine.Tables.Catalog.Rows[0].Entities, _shard.Machine.Tables.Catalog.Rows[0].Timers));
+        Assert.Equal((2, 2), (_shard.Machine.Tables.Catalog.Rows[0].Entities, _shard.Machine.Tables.Catalog.Rows[0].Timers));
+    }
+
+    [Fact]
+    public void A_field_that_an_outcome_gains_needs_a_later_version_and_counts_as_an_effect()
+    {
+        IEnumerable<FieldDescriptor> later = Outcome.Descriptor.Fields.InFieldNumberOrder()
+            .Where(field => field.FieldNumber >= Outcome.CollectionsFieldNumber && field.FieldNumber != Outcome.ErasesFieldNumber);
+
+        Assert.All(later, field =>
+        {
+            // The field with an empty value, or with the number 1.
+            bool isNumber = field.FieldType is not (FieldType.Message or FieldType.String or FieldType.Bytes);
+            using var bytes = new MemoryStream();
+            using var output = new CodedOutputStream(bytes);
+            output.WriteTag(field.FieldNumber, isNumber ? WireFormat.WireType.Varint : WireFormat.WireType.LengthDelimited);
+            output.WriteUInt32(isNumber ? 1u : 0u);
+            output.Flush();
+            Outcome outcome = Outcome.Parser.ParseFrom(bytes.ToArray());
+
+            Assert.True(EntityRequests.VersionOf(new EntityRequest { Commit = new Commit { Outcomes = { outcome } } }) > 1, field.Name);
+            Assert.True(outcome.HasEffect(), field.Name);
+        });
     }
 
     [Fact]
@@ -108,15 +143,16 @@ public sealed partial class FeatureTests
 
     private static HashSet<string> SecretsIn(string[] rows) => [.. rows.SelectMany(row => Secret().Matches(row)).Select(match => match.Value)];
 
-    private static string[][] AllRowsOf(EntityMachine machine) => Array.ConvertAll(Moving, table => RowsOf(machine, table.Id));
+    private static string[][] AllRowsOf(EntityMachine machine, string entity = Person) =>
+        Array.ConvertAll(Moving, table => RowsOf(machine, table.Id, entity));
 
-    /// <summary>The keys and values of the person's rows.</summary>
-    private static string[] RowsOf(EntityMachine machine, EntityTable table)
+    /// <summary>The keys and values of an entity's rows.</summary>
+    private static string[] RowsOf(EntityMachine machine, EntityTable table, string entity = Person)
     {
         List<string> rows = [];
         for (StoreCursor row = machine.Tables.Scan(table); row.MoveNext();)
         {
-            if (row.Key.IndexOf(Bytes(Person).Span) >= 0)
+            if (row.Key.IndexOf(Bytes(entity).Span) >= 0)
             {
                 rows.Add($"{Encoding.Latin1.GetString(row.Key)} {Encoding.Latin1.GetString(row.Value)}");
             }
@@ -140,20 +176,23 @@ public sealed partial class FeatureTests
     [GeneratedRegex("secret-[a-z]+!", RegexOptions.NonBacktracking)]
     private static partial Regex Secret();
 
-    /// <summary>A new feature stores something of the person here.</summary>
-    private void Fill()
+    private void GiveDeadLetter(string entity)
     {
-        string large = $$"""{"name":"secret-name!","padding":"{{new string('a', 3000)}}","count":0}""";
-        Commit(Person, new Outcome { State = Bytes(large), Sends = { new Send { Destination = "mail", Message = MessageWith("secret-dead!") } } });
+        var mail = new Send { Destination = "mail", Message = MessageWith("secret-dead!") };
+        Commit(entity, new Outcome { State = Bytes(LargeState), Sends = { mail } });
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("Refused."));
         _shard.Plan();
+    }
 
-        var question = new Send { Entity = Bytes(Neighbour), Message = MessageWith("secret-question!"), WantsAnswer = true };
+    /// <summary>A new feature stores a text of the form "secret-word!" here.</summary>
+    private void Fill(string entity)
+    {
+        var question = new Send { Entity = Bytes("t/other"), Message = MessageWith("secret-question!"), WantsAnswer = true };
         var call = new Send { Destination = "cards", Message = MessageWith("secret-message!"), Name = "pay", Deadline = TestShard.Start + 60_000 };
         var item = new Item { Key = Bytes("k"), Value = Bytes("secret-item!") };
-        Commit(Person, new Outcome
+        Commit(entity, new Outcome
         {
-            Patch = PatchOf(large, count: 1),
+            Patch = PatchOf(LargeState, count: 1),
             Origin = new Origin { Receipt = Bytes("kfirst") },
             Reply = new CallReply { Json = Bytes("secret-key!") },
             Events = { MessageWith("secret-event!") },
@@ -161,11 +200,11 @@ public sealed partial class FeatureTests
             Collections = { new CollectionEdits { Name = "kept", Items = { item } }, new CollectionEdits { Name = "cleared", Items = { item } } },
             Sends = { call, new Send(call) { Name = "" }, new Send(question) { WantsAnswer = false, Questions = { question } } },
         });
-        Commit(Person, new Outcome
+        Commit(entity, new Outcome
         {
-            Patch = PatchOf(large.Replace(":0", ":1", StringComparison.Ordinal), count: 2),
+            Patch = PatchOf(LargeState.Replace(":0", ":1", StringComparison.Ordinal), count: 2),
             Origin = new Origin { Caller = 1, Sequence = 1, SentAt = TestShard.Start },
-            Reply = new CallReply { Json = Bytes($"secret-call!{new string(' ', 300)}") },
+            Reply = new CallReply { Json = Bytes($"{ReplyInRow}{new string(' ', 300)}") },
             Collections = { new CollectionEdits { Name = "cleared", Clears = true } },
         });
 

@@ -12,8 +12,8 @@ internal readonly record struct EntityWrite(EntityTables Tables, ApplyContext Co
 }
 
 /// <summary>
-/// A part of the entity machine that owns some tables. It keeps no state outside the store, so a snapshot and a backup have all of it. See
-/// CONTRIBUTING.md for how to add one.
+/// A part of the entity machine that owns some tables. It keeps no state outside the store, so a snapshot and a backup have all of it. Its
+/// methods also run for the logs of earlier versions, and must not change what those store. See CONTRIBUTING.md for how to add one.
 /// </summary>
 internal abstract class Feature
 {
@@ -51,7 +51,10 @@ internal abstract class Feature
     {
     }
 
-    /// <summary>Does one bounded step of what <see cref="OnErase"/> has left. Returns whether there is more.</summary>
+    /// <summary>
+    /// Does one bounded step of what <see cref="OnErase"/> has left, and returns whether there is more. It is called within the erasing commit,
+    /// and again while any feature has more, so it does nothing once its own part is done.
+    /// </summary>
     /// <param name="clock">Of the erasure. What the entity has stored since then stays.</param>
     public virtual bool ContinueErasure(EntityTables tables, ReadOnlySpan<byte> entity, ErasureRow rest, ulong clock) => false;
 
@@ -59,7 +62,10 @@ internal abstract class Feature
     {
     }
 
-    /// <summary>Stores the feature's part of an outcome. The row has the outcome's state by now.</summary>
+    /// <summary>
+    /// Stores the feature's part of an outcome, also of one that deletes or erases. It follows <see cref="OnDelete"/>, and the row has the
+    /// outcome's state by now.
+    /// </summary>
     /// <param name="ids">Null if the outcome has no timers or sends, and before version 3 of the machine.</param>
     public virtual void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
@@ -88,7 +94,9 @@ internal abstract class Feature
     /// <summary>When the leader must log its time for <see cref="Step"/>, in Unix milliseconds.</summary>
     public virtual ulong NextDue(EntityTables tables) => Never;
 
-    /// <summary>Does a bounded part of the feature's background work, if any is due.</summary>
+    /// <summary>
+    /// Does a bounded part of the feature's background work, if any is due. From version 3 on, the machine saves the tables afterwards.
+    /// </summary>
     public virtual void Step(EntityTables tables, in ApplyContext context)
     {
     }
