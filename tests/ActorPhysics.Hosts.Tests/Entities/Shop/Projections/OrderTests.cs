@@ -4,6 +4,7 @@ using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -156,10 +157,16 @@ public sealed class OrderTests
     }
 
     /// <summary>Events of different shards keep their order only if they lie in different milliseconds.</summary>
+    [Fact]
+    public Task An_erasure_far_ahead_frees_the_value_whose_release_it_has_removed() => EraseFarAheadAsync(Database.Sqlite);
+
+    // Each of its 10,000 events costs several round trips.
     [Theory]
-    [OnDatabase(Database.Sqlite)]
     [OnDatabase(Database.Postgres)]
-    public async Task An_erasure_far_ahead_frees_the_value_whose_release_it_has_removed(Database database)
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public Task An_early_erasure_also_works_on_a_server(Database database) => EraseFarAheadAsync(database);
+
+    private static async Task EraseFarAheadAsync(Database database)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
         await using var report = new Report(database, cluster.Folder);
@@ -172,6 +179,13 @@ public sealed class OrderTests
         await RenameAsync(entities, "d=w");
         await entities.Get<Customer>("c").AskAsync(new Leave(Erases: true));
         await entities.Get<Customer>("a").AskAsync(new Leave(Erases: true));
+
+        // A question for the position would wait for the lock of the long search, and may time out.
+        using var done = new CancellationTokenSource();
+        Task running = entities.Events<Renamed>("customer").ProjectAsync("names", report.Names("unique"), done.Token);
+        await HostCluster.UntilAsync(async () => running.IsCompleted || (await report.ReadAsync()).Contains("b=x", StringComparison.Ordinal));
+        await done.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
         await Report.CatchUpAsync(entities, report.Names("unique"));
 
         Assert.Equal("b=x d=w", await report.ReadAsync());
