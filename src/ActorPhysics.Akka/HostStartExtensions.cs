@@ -64,8 +64,8 @@ public static class HostStartExtensions
     }
 
     /// <summary>Kestrel has no type of exception for a wrong address or a missing certificate.</summary>
-    private static bool IsOfWebServer(Exception fault) =>
-        fault.StackTrace?.Contains("Microsoft.AspNetCore.Server.Kestrel.", StringComparison.Ordinal) == true;
+    private static bool IsOfWebServer(Exception fault) => fault is not OperationCanceledException
+        && fault.StackTrace?.Contains("Microsoft.AspNetCore.Server.Kestrel.", StringComparison.Ordinal) == true;
 
     private static bool IsOfPort(Exception? fault) => fault is not null
         && (fault is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable }
