@@ -12,6 +12,9 @@ namespace ActorPhysics.Entities.Events;
 /// <param name="type">"type/".</param>
 internal sealed class EventFeedCheck(FeedSource source, ByteString type) : EntityFeedCheck(source, type)
 {
+    // Each search that misses without a loss takes another erasure of the same entity.
+    private const int MaxSearches = 8;
+
     public static EntityException LostPosition() =>
         new(EntityFailure.Cliff, $"The position is {Causes}, which may have taken events back. Begin anew.");
 
@@ -32,9 +35,21 @@ internal sealed class EventFeedCheck(FeedSource source, ByteString type) : Entit
 
     public override Exception Loss(FeedOffset resume) => LostPosition();
 
-    protected override async Task<bool> HasAsync(FeedAnchor anchor, CancellationToken cancellation) =>
-        await FindAsync(anchor, cancellation).ConfigureAwait(false) is { } entry
-        && (AnchorOf(entry).Equals(anchor) || (IsErasure(entry) && EventRows.MayHaveErased(RowOf(entry), anchor.Number, anchor.Clock)));
+    /// <summary>
+    /// An erasure during a search removes the event, and puts its mark after the end of that search. So a search that finds nothing is repeated.
+    /// </summary>
+    protected override async Task<bool> HasAsync(FeedAnchor anchor, CancellationToken cancellation)
+    {
+        for (int search = 0; search < MaxSearches; search++)
+        {
+            if (await FindAsync(anchor, cancellation).ConfigureAwait(false) is { } entry)
+            {
+                return AnchorOf(entry).Equals(anchor) || (IsErasure(entry) && EventRows.MayHaveErased(RowOf(entry), anchor.Number, anchor.Clock));
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>A position comes from an event, so a cluster that has only later ones has not given it out.</summary>
     protected override async Task<bool> IsPlausibleAsync(FeedOffset offset, CancellationToken cancellation)
