@@ -1,4 +1,3 @@
-using System.Data.Common;
 using ActorPhysics.Client.Streams;
 
 namespace ActorPhysics.Entities.Events;
@@ -59,7 +58,7 @@ internal sealed class EarlyErasure(Func<FeedOffset, Task<List<StoredEvent>>> rea
 
             return true;
         }
-        catch (Exception fault) when ((fault as DbException ?? fault.InnerException as DbException) is { IsTransient: false })
+        catch (Exception fault) when (EventFailure.RejectionIn(fault) is { IsTransient: false })
         {
             return false;
         }
