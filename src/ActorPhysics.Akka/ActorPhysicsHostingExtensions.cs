@@ -82,7 +82,9 @@ public static class ActorPhysicsHostingExtensions
             StartOrRefuseAsync(system, registry, hosted, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));
     }
 
-    /// <summary>Lets dependency injection supply the node's <see cref="EntityClient"/>. Akka.Hosting's own callback runs too late to add a service.</summary>
+    /// <summary>
+    /// Lets dependency injection supply the node's <see cref="EntityClient"/>. Akka.Hosting's own callback runs too late to add a service.
+    /// </summary>
     public static IServiceCollection AddEntityClient(this IServiceCollection services) =>
         services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
 
