@@ -24,6 +24,9 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
     /// <summary>Whether a share of the requests goes to a random node.</summary>
     public bool Misdirects { get; set; } = true;
 
+    /// <summary>Whether clients are killed in the middle of their transactions, as their plan says.</summary>
+    public bool MayDie { get; set; } = true;
+
     /// <summary>How much later than usual a request arrives, by its kind and operation; null for never.</summary>
     public Func<RequestKind, ReadOnlySpan<byte>, TimeSpan>? DelayOf { get; init; }
 

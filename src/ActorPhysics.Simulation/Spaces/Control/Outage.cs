@@ -71,6 +71,8 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         run.Trace?.Note($"== {fault}");
         while (advance(Step) && run.Events.Now < latestEnd)
         {
+            // Each death is a fault of its own: the keys stay locked for in-doubt-after, and a client that always dies is never served.
+            run.Clients.MayDie = run.Events.Now - since < Limit;
             OperationRecord[] waiting = [.. clients.Select(client => client.Current).OfType<OperationRecord>()];
             if (Array.Find(waiting, operation => run.Events.Now - WorldTime.Max(operation.Invoked, since) > Limit) is { } late)
             {
@@ -90,6 +92,7 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         }
 
         run.Trace?.Note("== the fault ends");
+        run.Clients.MayDie = true;
         mend();
 
         IWorldPart? Unserved() => run.Parts.FirstOrDefault(each => !each.IsServedInOutage(since));

@@ -331,7 +331,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
     /// <summary>Whatever it was at stays as it is. What its caller was told before is true all the same.</summary>
     private void MayDie()
     {
-        if (_stepsToDeath == 0 || --_stepsToDeath > 0)
+        if (!run.Clients.MayDie || _stepsToDeath == 0 || --_stepsToDeath > 0)
         {
             return;
         }
