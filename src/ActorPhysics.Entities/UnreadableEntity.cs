@@ -1,4 +1,5 @@
 using System.Text;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using Google.Protobuf;
 

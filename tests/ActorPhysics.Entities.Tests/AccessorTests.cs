@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using static ActorPhysics.Entities.Tests.Stored;
 
 namespace ActorPhysics.Entities.Tests;

@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Entities.Tests;
 

@@ -5,6 +5,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.Bft;
 

@@ -8,6 +8,7 @@ using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Commands;

@@ -3,9 +3,9 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.StateMachines;
 

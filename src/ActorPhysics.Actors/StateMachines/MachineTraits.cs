@@ -1,12 +1,11 @@
+using ActorPhysics.Serialization;
+
 namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>A wrapper that knows which optional interfaces the machine inside it implements.</summary>
-internal interface IMachineWrapper
+internal interface IMachineWrapper : IWrapper
 {
     MachineTraits Traits { get; }
-
-    /// <summary>The user's own object.</summary>
-    object Instance => this;
 }
 
 /// <summary>Takes the members that are not set out of valid requests.</summary>

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -50,7 +50,7 @@ internal sealed class PayloadDecoder<T>(ICommandCodec<T> codec)
                 return true;
             }
 
-            refusal = codec is JsonCommandCodec<T> ? JsonCommandCodec<T>.Stable(refusal) : refusal;
+            refusal = codec is JsonCommandCodec<T> ? JsonCodec<T>.Stable(refusal) : refusal;
             return false;
         }
 
@@ -62,7 +62,7 @@ internal sealed class PayloadDecoder<T>(ICommandCodec<T> codec)
     /// <summary>See <see cref="IRequestTrimmer"/>. The user's options may allow JSON that cannot be trimmed, such as comments.</summary>
     public ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> payload)
     {
-        _ = RoundTrip.Attempt(() => payload = (codec as JsonCommandCodec<T>)?.ForOlderReaders(payload, dropsComputed: true) ?? payload);
+        _ = RoundTrip.Attempt(() => payload = (codec as JsonCommandCodec<T>)?.Json.ForOlderReaders(payload, dropsComputed: true) ?? payload);
         return payload;
     }
 

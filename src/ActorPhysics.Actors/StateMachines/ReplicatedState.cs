@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
-using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Actors.Stores;
@@ -16,6 +16,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Space;
@@ -323,7 +324,7 @@ public sealed class ReplicatedState
 
     /// <summary>Why the log is a safer source of this state than a snapshot of it would be; null if it is not. A snapshot that is not needed should then be left out.</summary>
     internal string? ReasonToReplay() => Queries.Mistake ?? (Definition.Verifier.DoubtAbout(Machine) is { } field
-        ? $"State machine '{Definition.Name}' may not restore {StateGraph.PathOf(field)}. Add it to Capture and Restore or, if it is a cache or rebuilt, mark it [NotState]."
+        ? $"State machine '{Definition.Name}' may not restore {TypeShape.PathOf(field)}. Add it to Capture and Restore or, if it is a cache or rebuilt, mark it [NotState]."
         : null);
 
     /// <summary>Makes a state from a backup the first state of the restored group.</summary>

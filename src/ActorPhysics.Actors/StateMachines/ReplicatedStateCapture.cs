@@ -3,11 +3,11 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
-using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.StateMachines;
 

@@ -8,6 +8,7 @@ using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -99,7 +100,7 @@ internal static class ReplicatedStateFormat
         IReplicatedStateMachine machine = definition.CreateOnDisk(applied.Group, checkpoint) ?? definition.Create();
         try
         {
-            UnreadMembers unread = scope.Unread = new UnreadMembers(definition);
+            UnreadMembers unread = scope.Unread = new UnreadMembers(definition.Name, definition.DroppedMembers);
             ReadMachine(definition, checkpoint is null ? machine : null, hashed);
             var parts = StateParts.OfNewGroup();
             bool hasKeys = version == VersionWithParts ? hashed.UInt32() != 0 : version == VersionWithKeys;
@@ -114,7 +115,12 @@ internal static class ReplicatedStateFormat
             configuration = hashed.Section(MaxConfigurationBytes).ToArray();
             hashed.CheckHash("configuration");
             mark = StrictMark.TakeFrom(ref configuration) ?? mark;
-            string? loss = unread.Loss(mark ?? StrictMark.OfUnknownWriter, machine);
+            string? loss = unread.Loss(mark ?? StrictMark.OfUnknownWriter, output =>
+        {
+            using CaptureScope again = definition.Verifier.Enter();
+            using IStateCapture capture = machine.Capture();
+            capture.WriteTo(output);
+        });
             if (loss is not null && mark is not null)
             {
                 string reason = $"State machine '{definition.Name}' would lose data of its snapshot. {loss}";

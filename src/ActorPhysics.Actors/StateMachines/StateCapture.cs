@@ -1,7 +1,7 @@
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -10,11 +10,11 @@ public static class StateCapture
 {
     /// <summary>Captures an immutable value. It is serialized later, on another thread, so it must never change.</summary>
     /// <exception cref="NotSupportedException">The type contains a hash-ordered collection; see <see cref="JsonPayload"/>.</exception>
-    public static IStateCapture Json<T>(T picture) => JsonCapture.Of(picture, ValueRole.ImmutableState);
+    public static IStateCapture Json<T>(T picture) => JsonCapture.Of(picture, isMutable: false);
 
     /// <summary>Serializes a mutable state immediately. This blocks the replica, so it suits small states.</summary>
     /// <exception cref="NotSupportedException">As for <see cref="Json{T}"/>.</exception>
-    public static IStateCapture JsonNow<T>(T state) => JsonCapture.Of(state, ValueRole.MutableState);
+    public static IStateCapture JsonNow<T>(T state) => JsonCapture.Of(state, isMutable: true);
 
     /// <summary>Captures bytes without copying them. They must never change.</summary>
     public static IStateCapture OfBytes(ReadOnlyMemory<byte> bytes) => new Bytes(bytes);
@@ -25,7 +25,7 @@ public static class StateCapture
     {
         try
         {
-            return JsonCapture.Read<T>(snapshot) ?? throw new InvalidDataException($"The snapshot holds null instead of a {typeof(T).Name}.");
+            return JsonState.Read<T>(snapshot) ?? throw new InvalidDataException($"The snapshot holds null instead of a {typeof(T).Name}.");
         }
         catch (JsonException fault)
         {

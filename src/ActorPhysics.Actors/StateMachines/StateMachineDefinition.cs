@@ -1,10 +1,10 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.StateMachines;
 

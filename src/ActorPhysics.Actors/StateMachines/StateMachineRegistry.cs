@@ -5,8 +5,8 @@ using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -83,7 +83,7 @@ public sealed class StateMachineRegistry
         return Add(new StateMachineDefinition(name, version, () => Wrap(create(), codecs))
         {
             PayloadProblem = ProblemOf(codecs.Command) ?? ProblemOf(codecs.Result) ?? ProblemOf(codecs.Query) ?? ProblemOf(codecs.Answer)
-                ?? (untyped is null || ExpectsJsonElement((Delegate?)onStore ?? create, typeof(TCommand)) ? null : untyped),
+                ?? (untyped is null || MachineCode.ExpectsJsonElement((Delegate?)onStore ?? create, typeof(TCommand)) ? null : untyped),
             PayloadWarning = untyped ?? UntypedIn(codecs.Query) ?? (codecs.Command as ICodecWarning)?.Warning,
             FactoryToInspect = create,
             CreateOnStore = onStore is null ? null : store => Wrap(onStore(store), codecs),
@@ -109,21 +109,12 @@ public sealed class StateMachineRegistry
         Type.GetType("ActorPhysics.Entities.Machine.EntityMachine, ActorPhysics.Entities.Machine")?.GetProperty("Definition")?.GetValue(null)
             is StateMachineDefinition definition ? [definition] : [];
 
-    private static ICommandCodec<T> ForReplies<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.ForReplies() ?? codec;
+    private static ICommandCodec<T> ForReplies<T>(ICommandCodec<T> codec) =>
+        codec is JsonCommandCodec<T> own ? new JsonCommandCodec<T>(own.Json.ForReplies()) : codec;
 
-    private static string? ProblemOf<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.Problem;
+    private static string? ProblemOf<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.Json.Problem;
 
-    private static string? UntypedIn<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.UntypedMember;
-
-    /// <summary>Looks at the assemblies of the factory, of what it creates and of the commands.</summary>
-    private static bool ExpectsJsonElement(Delegate create, Type command)
-    {
-        List<Type?> types = [create.Method.DeclaringType, command];
-        _ = RoundTrip.Attempt(() => types.AddRange(MethodCode.Of(create.Method)
-            .Select(each => (each.Member as MethodInfo)?.ReturnType ?? (each.Member as FieldInfo)?.FieldType ?? each.Member.DeclaringType)));
-        return types.OfType<Type>().Where(type => !TypeShape.IsBaseLibrary(type)).Select(type => type.Assembly)
-            .Except([typeof(StateMachineRegistry).Assembly, typeof(JsonPayload).Assembly]).Any(MethodCode.CastsToJsonElement);
-    }
+    private static string? UntypedIn<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.Json.UntypedMember;
 
     private static IReplicatedStateMachine Wrap<TCommand, TResult, TQuery, TAnswer>(
         StateMachine<TCommand, TResult, TQuery, TAnswer> machine, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) =>

@@ -1,9 +1,9 @@
 using System.Text;
-using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Transactions;
 
@@ -17,7 +17,7 @@ internal sealed class StateQueries(StateContents state)
 
     /// <summary>What a query has changed in this state, with the remedy; null if nothing was seen.</summary>
     public string? Mistake => _queryCheck?.Changed is { } changed
-        ? $"Query of state machine '{state.Definition.Name}' changed {StateGraph.PathOf(changed)}, "
+        ? $"Query of state machine '{state.Definition.Name}' changed {TypeShape.PathOf(changed)}, "
             + "so this replica's state is no longer that of its log. Move the change into a command."
         : null;
 

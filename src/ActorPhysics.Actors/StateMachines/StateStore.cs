@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.Stores;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -8,7 +9,7 @@ namespace ActorPhysics.Actors.StateMachines;
 /// Keys are ordered by their bytes. A range includes <c>from</c> and excludes <c>to</c>; an empty <c>to</c> is no bound. For one thread at a time.
 /// </summary>
 /// <seealso cref="StateMachineDefinition.OnStore"/>
-public sealed class StateStore
+public sealed class StateStore : IRevised
 {
     public const int MaxKeyBytes = 1024 * 1024;
     public const int MaxValueBytes = 256 * 1024 * 1024;
@@ -55,6 +56,8 @@ public sealed class StateStore
     public long SizeBytes { get; private set; }
 
     internal long Revision { get; private set; }
+
+    long IRevised.Revision => Revision;
 
     /// <summary>Reads what <see cref="Partition"/> or <see cref="Capture"/> wrote, and no further. <paramref name="each"/> gets every key with its value.</summary>
     /// <exception cref="InvalidDataException">The bytes are no such capture.</exception>

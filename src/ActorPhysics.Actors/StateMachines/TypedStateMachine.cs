@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Actors.StateMachines;

@@ -3,6 +3,7 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Machines;
 

@@ -1,8 +1,8 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Handshake;
-using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Akka.Machines;
 

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using Hyperion;
 using Hyperion.SerializerFactories;

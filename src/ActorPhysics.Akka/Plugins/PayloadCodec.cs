@@ -5,6 +5,7 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
 using Google.Protobuf;
+using AkkaSerialization = Akka.Serialization.Serialization;
 
 namespace ActorPhysics.Akka.Plugins;
 
@@ -58,11 +59,11 @@ internal sealed class PayloadCodec(ActorSystem system, string? defaultSerializer
         }
 
         Serializer serializer = system.Serialization.FindSerializerFor(value, string.IsNullOrEmpty(defaultSerializer) ? null : defaultSerializer);
-        byte[] data = Serialization.WithTransport((ExtendedActorSystem)system, (serializer, value), static call => call.serializer.ToBinary(call.value));
+        byte[] data = AkkaSerialization.WithTransport((ExtendedActorSystem)system, (serializer, value), static call => call.serializer.ToBinary(call.value));
         return new SerializedObject
         {
             Serializer = serializer.Identifier,
-            Manifest = Serialization.ManifestFor(serializer, value) ?? "",
+            Manifest = AkkaSerialization.ManifestFor(serializer, value) ?? "",
             Data = isKept && ReferenceEquals(data, value) ? ByteString.CopyFrom(data) : UnsafeByteOperations.UnsafeWrap(data),
         };
     }

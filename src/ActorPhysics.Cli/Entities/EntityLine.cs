@@ -4,10 +4,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Entities.Storage;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

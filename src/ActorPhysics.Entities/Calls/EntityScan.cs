@@ -3,6 +3,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -3,8 +3,8 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -34,7 +34,7 @@ internal sealed class RequestFingerprint(string idempotencyKey, string name, obj
     }
 
     private static void EncodeAsEarlier<T>(T value, ArrayBufferWriter<byte> json) =>
-        new JsonCommandCodec<T>(JsonPayload.ForEntities.Strict).ForRequests().Encode(value, json);
+        new JsonCodec<T>(PayloadOptions.ForEntities.Strict).ForRequests().Encode(value, json);
 
     private static ByteString HashOf(string name, ReadOnlySpan<byte> json)
     {

@@ -1,8 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Entities.Storage;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Collections;
@@ -51,8 +50,8 @@ internal sealed record CollectionType(string Name, bool IsList, ValueCodec Codec
     /// <exception cref="EntityException">This build cannot read the item, or not store it again.</exception>
     public void RequireChangeable(ByteString stored)
     {
-        object? value = Codec.Decode(stored.Span, out ReadContext reading);
-        _ = reading.Unknown is [var unknown, ..] ? throw WouldDrop(unknown) : Codec.Encode(value);
+        object? value = Codec.Decode(stored.Span, out UnknownMember? unknown);
+        _ = unknown is not null ? throw WouldDrop(unknown) : Codec.Encode(value);
     }
 
     private static object Blank(Type entity)

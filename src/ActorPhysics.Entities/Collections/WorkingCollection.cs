@@ -1,4 +1,4 @@
-using ActorPhysics.Entities.Storage;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -173,9 +173,8 @@ internal sealed class WorkingCollection(
             return null;
         }
 
-        object value = type.Codec.Decode(json.Span, out ReadContext reading)!;
+        object value = type.Codec.Decode(json.Span, out UnknownMember? unknown)!;
         ByteString? asLoaded = IsImmutable(value) ? json : type.Codec.Write(value).Json;
-        UnknownMember? unknown = reading.Unknown.FirstOrDefault();
         if (unknown is not null)
         {
             incomplete[value] = unknown;

@@ -1,5 +1,5 @@
-using ActorPhysics.Entities.Storage;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Collections;

@@ -1,6 +1,6 @@
 using System.Reflection;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Events;

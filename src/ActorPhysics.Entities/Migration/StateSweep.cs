@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;

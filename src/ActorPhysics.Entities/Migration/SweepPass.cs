@@ -3,6 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;
@@ -28,7 +29,7 @@ internal sealed record EqualValue(StateIndex Member, byte[] Key, Enum? Named, st
     public static EqualValue In(ByteString state, StateIndex member) => new(
         member,
         KeyIn(state, member.Kind, member.StoredName),
-        member.Spellings is not null && UnkeyedValues.MemberIn(state, member.StoredName) is { } json ? member.TryReadEnum(json) : null,
+        member.Spellings is not null && IndexedMember.JsonIn(state.Span, member.StoredName) is { } json ? member.TryReadEnum(json) : null,
         UnkeyedValues.JsonIn(state, member.Kind, member.StoredName));
 
     public static byte[] KeyIn(ByteString state, SortKind kind, string member) =>

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -21,7 +22,7 @@ internal sealed class OrderedIndex
             throw new NotSupportedException($"An ordered index has from 1 to {MaxMembers} different members.");
         }
 
-        Members = [.. names.Select(name => StateIndex.Describe(codec, name, declared))];
+        Members = [.. names.Select(name => new StateIndex(codec, name, declared))];
         IsUnique = declared.IsUnique;
         StoredName = SortKeys.NameOf(Members.Select(member => (member.Kind, member.StoredName)));
         if (StoredName.Length > EntityRequests.MaxNameBytes)

@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -40,7 +41,7 @@ internal static class UniqueValues
     public static bool MayHide(string index, ByteString state) =>
         !state.IsEmpty
         && new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(state.Span)) }.Has(Meanings.LeftOutMark)
-        && SortKeys.MembersOf(index).Any(member => UnkeyedValues.MemberIn(state, member.Member) is null);
+        && SortKeys.MembersOf(index).Any(member => IndexedMember.JsonIn(state.Span, member.Member) is null);
 
     /// <exception cref="RequestException">A shard did not answer.</exception>
     public static async Task<UniqueClaim[]> ClaimAsync(

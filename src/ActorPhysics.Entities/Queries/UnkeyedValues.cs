@@ -1,8 +1,7 @@
 using System.Text.Json;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
-using ActorPhysics.Entities.Storage;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -25,7 +24,7 @@ internal static class UnkeyedValues
     public static bool Includes(object? value) => value is double.NaN || (value is string && ScalarConverters.NeedsExtension(value));
 
     /// <summary>The JSON of a member's value if it is one of these; otherwise null.</summary>
-    public static string? JsonIn(ByteString state, SortKind kind, string member) => (kind, MemberIn(state, member)) switch
+    public static string? JsonIn(ByteString state, SortKind kind, string member) => (kind, IndexedMember.JsonIn(state.Span, member)) switch
     {
         (SortKind.Text, { ValueKind: JsonValueKind.Array } units) => units.GetRawText(),
         (SortKind.Real, { ValueKind: JsonValueKind.String } text) when text.ValueEquals("NaN") => text.GetRawText(),
@@ -35,10 +34,4 @@ internal static class UnkeyedValues
     public static bool AreIn(ByteString state, OrderedIndex[] indexes) => indexes.Length > 0 && JsonTrailer.Of(state.Span).Form != JsonForm.Plain
         && indexes.SelectMany(index => index.Members)
             .Any(member => member.SharesKeyOfNull && JsonIn(state, member.Kind, member.StoredName) is not null);
-
-    public static JsonElement? MemberIn(ByteString state, string member)
-    {
-        var reader = new Utf8JsonReader(state.Span);
-        return !state.IsEmpty && reader.Read() ? StoredObject.Find(reader, member) : null;
-    }
 }

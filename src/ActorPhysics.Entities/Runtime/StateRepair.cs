@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -57,6 +58,15 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
     private ByteString ToStored(ByteString before)
     {
         EntityType type = types.Find(call.Key.Span) ?? throw UnknownType();
-        return new GivenState(type, Names.RequireId(type.IdOf(call.Key)), Repair).ToStored(call.Message.Json, before);
+        string id = Names.RequireId(type.IdOf(call.Key));
+        var state = new GivenState(type.StateCodec, Repair.HasForm ? Repair.Form : null);
+        ByteString given = state.WithTrailer(call.Message.Json, before);
+        if (Repair is { Converts: true, HasForm: true })
+        {
+            return type.Rewrite(id, given, mayKeepNested: false);
+        }
+
+        string? problem = state.TryStore(given, Repair.Converts, out ByteString stored);
+        return problem is null ? type.WithStamp(stored) : throw new RefusedException(problem);
     }
 }

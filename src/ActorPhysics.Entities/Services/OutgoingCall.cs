@@ -2,8 +2,8 @@ using System.Reflection;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

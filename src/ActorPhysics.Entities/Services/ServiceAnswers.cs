@@ -6,8 +6,8 @@ using System.Text.Json;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Services;

@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Entities.Services;
 

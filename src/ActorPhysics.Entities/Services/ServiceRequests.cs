@@ -1,7 +1,7 @@
 using System.Text.Json;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

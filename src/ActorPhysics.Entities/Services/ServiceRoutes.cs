@@ -3,6 +3,7 @@ using ActorPhysics.Effects;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Entities.Services;
 

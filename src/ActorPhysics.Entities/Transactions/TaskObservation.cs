@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Entities.Transactions;
 

@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;

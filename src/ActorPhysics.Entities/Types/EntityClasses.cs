@@ -1,4 +1,4 @@
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Entities.Types;
 

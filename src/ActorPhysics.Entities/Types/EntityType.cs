@@ -5,10 +5,9 @@ using System.Reflection;
 using System.Text;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
-using ActorPhysics.Entities.Graphs;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Queries;
-using ActorPhysics.Entities.Storage;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -44,7 +43,7 @@ internal sealed class EntityType
         OrderedIndexes = OrderedIndex.Of(StateCodec);
         Graph = StateCodec.Graph;
         Prefix = ByteString.CopyFromUtf8($"{name}/");
-        int[] steps = [.. StateCodec.Layout.Reach.Select(each => MigrationSteps.Of(each.Shape.Type).Latest).Where(latest => latest > 0).Order()];
+        int[] steps = StateCodec.LatestSteps;
         _hasSteps = steps.Length > 0;
         StateIndex[] indexed = [.. Indexes, .. OrderedIndexes.SelectMany(index => index.Members)];
         IEnumerable<Meaning> ofIndexes = indexed.SelectMany(member => new[] { member.Meaning, member.Spellings }).OfType<Meaning>().Distinct();
@@ -83,7 +82,7 @@ internal sealed class EntityType
     public Type State { get; }
     public ValueCodec StateCodec { get; }
 
-    /// <inheritdoc cref="ValueCodec.Graph"/>
+    /// <inheritdoc cref="StoredCodec.Graph"/>
     public StateGraph? Graph { get; }
 
     public IReadOnlyDictionary<string, CollectionType> Collections { get; } = FrozenDictionary<string, CollectionType>.Empty;
@@ -121,30 +120,28 @@ internal sealed class EntityType
     public EntityException About(string id, EntityException fault) => new(fault.Failure, $"Entity '{Name}/{id}': {fault.Message}", fault);
 
     /// <exception cref="EntityException">This build cannot read the state.</exception>
-    public object Read(string id, ByteString stored)
-    {
-        try
-        {
-            return StateCodec.Decode(stored.Span)!;
-        }
-        catch (EntityException fault)
-        {
-            throw About(id, fault);
-        }
-    }
+    public object Read(string id, ByteString stored) => Naming(id, () => StateCodec.Decode(stored.Span)!);
+
+    /// <exception cref="EntityException">This build cannot read the state without a loss.</exception>
+    public LoadedState Load(string id, ByteString stored, Func<object, ByteString?>? tryWrite = null) =>
+        Naming(id, () => new LoadedState(StateCodec, stored, tryWrite));
+
+    /// <summary>Returns what to store, or null if the state has not changed.</summary>
+    public ByteString? Save(string id, LoadedState loaded, object state, bool evenIfUnchanged) =>
+        Naming(id, () => loaded.Save(state, evenIfUnchanged)) is { } json ? WithStamp(json) : null;
 
     /// <summary>Returns the same state as this build writes it.</summary>
     /// <param name="mayKeepNested">Whether nested objects may have members that this build does not know.</param>
     /// <exception cref="EntityException">This build cannot read the state, or not store it again.</exception>
     public ByteString Rewrite(string id, ByteString stored, bool mayKeepNested)
     {
-        var state = new LoadedState(this, id, stored);
-        if (!mayKeepNested)
+        LoadedState state = Load(id, stored);
+        if (!mayKeepNested && state.ObstacleToChange is EntityException obstacle)
         {
-            state.RequireChangeable();
+            throw About(id, obstacle);
         }
 
-        ByteString json = state.Save(state.Value, evenIfUnchanged: true)!;
+        ByteString json = Save(id, state, state.Value, evenIfUnchanged: true)!;
         return json.Length <= MaxOutcomeBytes
             ? json
             : throw About(id, new EntityException(EntityFailure.TooLarge, $"The state would grow to {json.Length} bytes."));
@@ -153,14 +150,14 @@ internal sealed class EntityType
     public ByteString WithStamp(ByteString state)
     {
         byte[] stamp = UnkeyedValues.AreIn(state, OrderedIndexes) ? [.. _stamp, .. Meanings.StampOf(UnkeyedValues.Mark)] : _stamp;
-        if (_rebuilt.Length > 0 && Array.Exists(_rebuilt, member => UnkeyedValues.MemberIn(state, member.StoredName) is null))
+        if (_rebuilt.Length > 0 && Array.Exists(_rebuilt, member => IndexedMember.JsonIn(state.Span, member.StoredName) is null))
         {
             stamp = [.. stamp, .. Meanings.StampOf(Meanings.LeftOutMark)];
         }
 
         return stamp is []
             ? state
-            : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, stamp, isMigrated: _hasSteps && MigrationSteps.MayBeIn(state.Span)));
+            : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, stamp, _hasSteps));
     }
 
     public Commit NewCommit(ulong expectedVersion, int machineVersion)
@@ -266,6 +263,19 @@ internal sealed class EntityType
     }
 
     private static bool HasValues(CollectionEdits edits) => edits.Items.Any(item => !item.Value.IsEmpty);
+
+    /// <summary>Puts the entity's name into a failure of the work.</summary>
+    private T Naming<T>(string id, Func<T> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (EntityException fault)
+        {
+            throw About(id, fault);
+        }
+    }
 
     private EntityException NoHandler(string message) =>
         new(EntityFailure.UnknownRequest, $"Entity '{Name}' has no handler for {message} in this build. It handles: {string.Join(", ", _byName.Keys.Order(StringComparer.Ordinal))}.");

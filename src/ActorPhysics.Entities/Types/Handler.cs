@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,5 +1,5 @@
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Entities.Graphs;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using Google.Protobuf;
 
@@ -34,7 +34,7 @@ internal sealed class WorkingState
 
         Before = new StoredState(stored.Bytes);
         _objects = null;
-        _loaded = new LoadedState(type, id, stored.Bytes, stored.Bytes.IsEmpty ? null : WriteQuickly);
+        _loaded = type.Load(id, stored.Bytes, stored.Bytes.IsEmpty ? null : WriteQuickly);
         Value = _loaded.Value.Value;
     }
 
@@ -59,8 +59,8 @@ internal sealed class WorkingState
             }
         }
 
-        _loaded ??= new LoadedState(_type, _id, Before.Bytes);
-        return _loaded.Value.Save(state, evenIfUnchanged) is { } changed ? new StoredState(changed) : null;
+        _loaded ??= _type.Load(_id, Before.Bytes);
+        return _type.Save(_id, _loaded.Value, state, evenIfUnchanged) is { } changed ? new StoredState(changed) : null;
     }
 
     private ByteString Json() =>

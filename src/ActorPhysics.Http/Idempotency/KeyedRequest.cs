@@ -4,6 +4,7 @@ using System.Text.Json;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 

@@ -3,8 +3,8 @@ using System.Text.Json;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
@@ -20,7 +20,7 @@ internal sealed class ResultReceipt<T>(StoredResults results)
     // No JSON begins with it.
     private const char Tagged = '#';
 
-    private static readonly Lazy<JsonCommandCodec<T>> Json = new(() => new(JsonPayload.ForEntities.Lenient) { AllowsNull = true });
+    private static readonly Lazy<JsonCodec<T>> Json = new(() => new(PayloadOptions.ForEntities.Lenient) { AllowsNull = true });
 
     private (ByteString? Bytes, T Result) _last;
 

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Mvc.Abstractions;

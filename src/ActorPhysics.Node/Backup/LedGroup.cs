@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Inspection;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;

@@ -3,11 +3,11 @@ using System.Numerics;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Diagnostics;

@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Reflection.Emit;
-using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What the IL of a type's constructors tells.</summary>
 internal static class ConstructorCode
@@ -24,6 +22,27 @@ internal static class ConstructorCode
         int store = Array.FindIndex(code, each => each.Code == OpCodes.Stfld && each.Member!.HasSameMetadataDefinitionAs(field));
         return store >= 0 && code[..store].Last(each => each.Code.Name!.StartsWith("ldarg", StringComparison.Ordinal)).Code == OpCodes.Ldarg_0;
     });
+
+    /// <summary>Whether the constructor does nothing but store each argument in its own member, as that of a positional record does.</summary>
+    public static bool OnlyAssigns(TypeShape shape)
+    {
+        var constructor = (ConstructorInfo)shape.Info!.ConstructorAttributeProvider!;
+        Instruction[] code = RoundTrip.OrNull(() => MethodCode.InstructionsOf(constructor).ToArray()) ?? [];
+        for (int position = 0; position < constructor.GetParameters().Length; position++, code = code[3..])
+        {
+            if (code is not [var self, var argument, { Code.Name: "stfld" } store, ..] || !Loads(self, 0) || !Loads(argument, position + 1)
+                || Array.Find(shape.Fields, field => field.Field == store.Member)?.Property?.AssociatedParameter?.Position != position)
+            {
+                return false;
+            }
+        }
+
+        code = code is [{ Code.Name: "ldarg.0" }, { Code.Name: "call" }, .. var afterBase] ? afterBase : code;
+        return code.SkipWhile(each => each.Code == OpCodes.Nop).ToArray() is [{ Code.Name: "ret" }];
+    }
+
+    private static bool Loads(Instruction instruction, int argument) =>
+        instruction.Code.Name!.StartsWith("ldarg.", StringComparison.Ordinal) && instruction.Variable == argument;
 
     /// <summary>Without the copy constructor of a record.</summary>
     private static IEnumerable<ConstructorInfo> ConstructorsOf(Type type) =>

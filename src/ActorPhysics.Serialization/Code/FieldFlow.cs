@@ -1,7 +1,6 @@
 using System.Reflection;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What a method of a machine, with all that it calls, may do to fields. <see cref="FlowFrame"/> fills it in.</summary>
 internal sealed class FieldFlow(Type machine, FieldNumbers numbers)
@@ -59,7 +58,7 @@ internal sealed class FieldFlow(Type machine, FieldNumbers numbers)
         foreach (MethodBase entry in entries)
         {
             FlowValue[] arguments = [FlowValue.Existing, .. entry.GetParameters()
-                .Select(each => new FlowValue { Data = each.ParameterType.GetElementType() == typeof(ApplyContext) ? FieldSet.Context : FieldSet.Arguments })];
+                .Select(each => new FlowValue { Data = IsContext(each) ? FieldSet.Context : FieldSet.Arguments })];
             flow.IsComplete &= RoundTrip.Attempt(() => flow.Output = flow.Run(entry, arguments, default).Data | flow.Output) is null;
         }
 
@@ -93,7 +92,7 @@ internal sealed class FieldFlow(Type machine, FieldNumbers numbers)
             return method.GetMethodBody() is null ? [] : [method];
         }
 
-        IEnumerable<Type> types = !owner.IsInterface && machine.IsAssignableTo(owner) ? [machine] : StateGraph.SubtypesOf(owner, machine.Assembly);
+        IEnumerable<Type> types = !owner.IsInterface && machine.IsAssignableTo(owner) ? [machine] : FieldGraph.SubtypesOf(owner, machine.Assembly);
         return types.Select(type => Resolve(overridden, type)).OfType<MethodBase>().Where(each => each.GetMethodBody() is not null).Distinct();
     }
 
@@ -111,6 +110,8 @@ internal sealed class FieldFlow(Type machine, FieldNumbers numbers)
         _running.Remove(method);
         return frame.Result;
     }
+
+    private static bool IsContext(ParameterInfo parameter) => EngineTypes.Is(parameter.ParameterType.GetElementType(), "ApplyContext");
 }
 
 /// <summary>What is known of a value on the stack or in a variable. <c>default</c> is a constant or a new object.</summary>

@@ -2,10 +2,8 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text;
-using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// One pass over the IL of one call, in the order of the code, which follows values from fields to fields and results. A value also depends on the conditions of the
@@ -259,7 +257,7 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         }
 
         // A machine of bytes writes its result through spans and writers.
-        bool isWriter = target.Data.Overlaps(FieldSet.Arguments) && flow.Machine.IsAssignableTo(typeof(IReplicatedStateMachine))
+        bool isWriter = target.Data.Overlaps(FieldSet.Arguments) && EngineTypes.RawMachineOf(flow.Machine) is not null
             && type != typeof(DefaultInterpolatedStringHandler) && type != typeof(StringBuilder);
         flow.Output |= isWriter || (target.Local is null && _stack.Count == 0) ? data : default;
     }
@@ -274,8 +272,8 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         FlowValue result = FlowValue.Join([.. targets.Select(target => flow.Run(target, creates ? [default, .. passed] : passed, Control))]);
         if (creates)
         {
-            IEnumerable<MethodInfo> later = IsGenerated(owner) || owner.IsAssignableTo(typeof(IStateCapture)) ? owner.GetMethods(TypeShape.Declared) : [];
-            _stack.Add(new() { Data = later.Where(each => each.Name is "MoveNext" or nameof(IStateCapture.WriteTo)).Aggregate(data, (all, each) => all | RunLater(each).Data) });
+            IEnumerable<MethodInfo> later = IsGenerated(owner) || EngineTypes.IsCapture(owner) ? owner.GetMethods(TypeShape.Declared) : [];
+            _stack.Add(new() { Data = later.Where(each => each.Name is "MoveNext" or "WriteTo").Aggregate(data, (all, each) => all | RunLater(each).Data) });
             return;
         }
 

@@ -2,9 +2,8 @@ using System.Collections;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Actors.StateMachines.Captures;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Finds out whether a second instance of a machine can be created, restored and captured beside the running one. Trying it would do the damage, so this reads
@@ -43,8 +42,7 @@ internal sealed class InstanceIsolation
     private static bool IsAmong(Type type, string[] prefixes) =>
         TypeShape.Lineage(type).Any(each => prefixes.Any(prefix => each.FullName?.StartsWith(prefix, StringComparison.Ordinal) == true));
 
-    private static bool IsLibrary(Type type) => TypeShape.IsBaseLibrary(type) || IsAmong(type, Stateless)
-        || type.Assembly == typeof(InstanceIsolation).Assembly || type.Assembly == typeof(TypeShape).Assembly;
+    private static bool IsLibrary(Type type) => TypeShape.IsBaseLibrary(type) || IsAmong(type, Stateless) || EngineTypes.IsOfEngine(type.Assembly);
 
     private string? Search(Delegate factory)
     {
@@ -133,8 +131,8 @@ internal sealed class InstanceIsolation
     {
         foreach (MethodInfo method in TypeShape.Lineage(type).SelectMany(each => each.GetMethods(TypeShape.Declared)).Where(each => each.IsVirtual))
         {
-            bool isOfMachine = type.IsAssignableTo(typeof(IReplicatedStateMachine)) || IsLibrary(method.GetBaseDefinition().DeclaringType!);
-            if (!isOfMachine || method.Name is not (nameof(IReplicatedStateMachine.Apply) or nameof(IReplicatedStateMachine.Query)))
+            bool isOfMachine = EngineTypes.RawMachineOf(type) is not null || IsLibrary(method.GetBaseDefinition().DeclaringType!);
+            if (!isOfMachine || method.Name is not ("Apply" or "Query"))
             {
                 Follow(method);
             }

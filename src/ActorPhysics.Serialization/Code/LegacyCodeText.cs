@@ -3,11 +3,8 @@ using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization;
-using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Entities.Storage;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Migration;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Describes the code behind an indexed member as release 0.4.0 does, so that its stamps are understood and it understands ours. It cannot change.
@@ -19,10 +16,7 @@ internal static class LegacyCodeText
     public static string OfConverters(StoredObject state, StoredProperty property, Type value)
     {
         MemberInfo[] declarations = [property.Member.Declaration!, property.Member.Type, value];
-        IEnumerable<Type> converters = declarations.SelectMany(each => each.GetCustomAttributes<JsonConverterAttribute>())
-            .Select(attribute => attribute.ConverterType ?? attribute.GetType());
-        bool isOwnCollection = state.Types.Contract.ShapeOf(property.Member.Type).Kind == ShapeKind.Enumerable;
-        return Of(converters.Concat(isOwnCollection ? [property.Member.Type] : []).SelectMany(ReachedCode.MethodsOf));
+        return Of(MemberSources.ConvertersOf(state, property, declarations).SelectMany(ReachedCode.MethodsOf));
     }
 
     public static string OfOwner(StoredObject state, StoredProperty property)
@@ -54,19 +48,16 @@ internal static class LegacyCodeText
 
     private static void Describe(MethodBase method, StringBuilder text, List<MethodBase> methods)
     {
-        byte[] body = method.GetMethodBody()?.GetILAsByteArray() ?? [];
-        Instruction[] code = [.. MethodCode.InstructionsOf(method)];
-        for (int i = 0; i < code.Length; i++)
+        foreach (Instruction each in MethodCode.InstructionsOf(method).ToArray())
         {
             // Tokens are numbered anew in each build, so they are replaced by what they name.
-            ReadOnlySpan<byte> operand = body.AsSpan((code[i].Offset + code[i].Code.Size)..(i + 1 < code.Length ? code[i + 1].Offset : body.Length));
-            text.Append(code[i].Code.Name).Append(' ').Append(code[i].Code.OperandType switch
+            text.Append(each.Code.Name).Append(' ').Append(each.Code.OperandType switch
             {
-                OperandType.InlineString => method.Module.ResolveString(BitConverter.ToInt32(operand)),
-                OperandType.InlineTok => ResolveToken(method, BitConverter.ToInt32(operand)),
-                _ => code[i].Member is { } member ? $"{member.DeclaringType?.Name}.{member.Name}" : Convert.ToHexString(operand),
+                OperandType.InlineString => each.ResolveString(),
+                OperandType.InlineTok => each.ResolveToken()?.Name,
+                _ => each.Member is { } member ? $"{member.DeclaringType?.Name}.{member.Name}" : Convert.ToHexString(each.Operand.Span),
             });
-            methods.AddRange([.. CodeBehind(code[i].Member).Except(methods)]);
+            methods.AddRange([.. CodeBehind(each.Member).Except(methods)]);
         }
 
         if (method.GetCustomAttribute<StateMachineAttribute>() is { } iterator)
@@ -74,9 +65,6 @@ internal static class LegacyCodeText
             methods.AddRange([.. ReachedCode.MethodsOf(iterator.StateMachineType).Except(methods)]);
         }
     }
-
-    private static string? ResolveToken(MethodBase method, int token) => method.Module
-        .ResolveMember(token, method.DeclaringType?.GetGenericArguments(), method.IsGenericMethod ? method.GetGenericArguments() : null)?.Name;
 
     private static IEnumerable<MethodBase> CodeBehind(MemberInfo? member) => member switch
     {

@@ -1,14 +1,12 @@
 using System.Reflection;
-using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What is known of the code that inspection does not read: the base library's, Akka.NET's and ours.</summary>
 internal static class LibraryCalls
 {
     private static readonly string[] Namespaces = ["Microsoft.", "Akka.", "Newtonsoft.", "Google."];
-    private static readonly string[] OwnAssemblies = ["Core", "Protocol", "Wire", "Actors", "Simulation"];
+    private static readonly string[] OwnAssemblies = ["Core", "Protocol", "Serialization", "Wire", "Actors", "Simulation"];
     private static readonly string[] Diagnostics = ["Microsoft.Extensions.Logging.", "Akka.Event.", "System.Diagnostics.", "System.Console", "Serilog.", "NLog.", "Prometheus."];
 
     private static readonly string[] Mutators =

@@ -1,10 +1,8 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.Json.Serialization;
-using ActorPhysics.Entities.Storage;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Migration;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Finds the user's code that has a part in the value of one member when a state is read, and the members that this code reads in turn.
@@ -63,6 +61,14 @@ internal sealed class MemberSources
 
     private IEnumerable<StoredObject> OwnersOfFields =>
         Shapes.Where(shape => _fields.Any(read => IsIn(shape, read))).Select(shape => _classes[0].Types.Of(shape.Type)).OfType<StoredObject>();
+
+    /// <summary>The converters that the declarations name, and the member's own class if it is a user's collection.</summary>
+    public static Type[] ConvertersOf(StoredObject state, StoredProperty property, MemberInfo[] declarations) =>
+    [
+        .. declarations.SelectMany(each => each.GetCustomAttributes<JsonConverterAttribute>())
+            .Select(attribute => attribute.ConverterType ?? attribute.GetType()),
+        .. state.Types.Contract.ShapeOf(property.Member.Type).Kind == ShapeKind.Enumerable ? [property.Member.Type] : (Type[])[],
+    ];
 
     private static IEnumerable<MethodBase> AccessorsOf(StoredProperty property) =>
         (property.Member.Declaration as PropertyInfo)?.GetAccessors(nonPublic: true) ?? [];
@@ -183,14 +189,8 @@ internal sealed class MemberSources
     /// <summary>Returns their names.</summary>
     private string AddConverters(StoredProperty property)
     {
-        Type type = property.Member.Type;
-        MemberInfo[] declarations = [property.Member.Declaration!, .. ReachedCode.OwnTypesIn(type)];
-        Type[] converters =
-        [
-            .. declarations.SelectMany(each => each.GetCustomAttributes<JsonConverterAttribute>())
-                .Select(attribute => attribute.ConverterType ?? attribute.GetType()),
-            .. _classes[0].Types.Contract.ShapeOf(type).Kind == ShapeKind.Enumerable ? [type] : (Type[])[],
-        ];
+        MemberInfo[] declarations = [property.Member.Declaration!, .. ReachedCode.OwnTypesIn(property.Member.Type)];
+        Type[] converters = ConvertersOf(_classes[0], property, declarations);
         _roots.UnionWith(converters.SelectMany(ReachedCode.MethodsOf));
 
         // An attribute of the user's may pass its arguments to the converter.

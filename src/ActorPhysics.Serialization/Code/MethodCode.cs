@@ -1,11 +1,10 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Text.Json;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Actors.StateMachines.Captures;
+namespace ActorPhysics.Serialization;
 
-/// <summary>Reads the IL of a user's methods. What it finds selects checks and warnings, never what is stored or applied.</summary>
+/// <summary>Decodes the IL of users' methods. No other class reads their bytes.</summary>
 internal static class MethodCode
 {
     private static readonly Dictionary<short, OpCode> ByValue =
@@ -17,7 +16,7 @@ internal static class MethodCode
 
     public static IEnumerable<Instruction> InstructionsOf(MethodBase method)
     {
-        byte[] body = method.GetMethodBody()?.GetILAsByteArray() ?? [];
+        byte[] body = BodyOf(method);
         int end = 0;
         while (end < body.Length)
         {
@@ -33,14 +32,11 @@ internal static class MethodCode
                 OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(body, at)),
                 _ => 4,
             };
-            var instruction = new Instruction(offset, code, Targets: []);
+            var instruction = new Instruction(method, offset, code, body.AsMemory(at..next), Targets: []);
             yield return code.OperandType switch
             {
-                OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineType => instruction with
-                {
-                    Member = method.Module.ResolveMember(
-                        BitConverter.ToInt32(body, at), method.DeclaringType?.GetGenericArguments(), method.IsGenericMethod ? method.GetGenericArguments() : null),
-                },
+                OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineType =>
+                    instruction with { Member = instruction.ResolveToken() },
                 OperandType.ShortInlineBrTarget => instruction with { Targets = [next + unchecked((sbyte)body[at])] },
                 OperandType.InlineBrTarget => instruction with { Targets = [next + BitConverter.ToInt32(body, at)] },
                 OperandType.InlineSwitch => instruction with { Targets = [.. Enumerable.Range(1, BitConverter.ToInt32(body, at)).Select(each => next + BitConverter.ToInt32(body, at + (4 * each)))] },
@@ -51,22 +47,28 @@ internal static class MethodCode
         }
     }
 
-    /// <summary>Whether any method casts an object to <see cref="JsonElement"/>. Code that cannot be read may do so.</summary>
-    public static bool CastsToJsonElement(Assembly assembly)
-    {
-        bool casts = true;
-        _ = RoundTrip.Attempt(() => casts = assembly.GetTypes()
-            .SelectMany(type => type.GetMembers(TypeShape.Declared | BindingFlags.Static)).OfType<MethodBase>().SelectMany(Of)
-            .Any(each => each.Code == OpCodes.Unbox_Any && each.Member is Type type && (Nullable.GetUnderlyingType(type) ?? type) == typeof(JsonElement)));
-        return casts;
-    }
+    public static IEnumerable<MethodBase> MethodsIn(Assembly assembly) =>
+        assembly.GetTypes().SelectMany(type => type.GetMembers(TypeShape.Declared | BindingFlags.Static)).OfType<MethodBase>();
+
+    /// <summary>A quick test, without resolving anything, whether a method may name a field of its own module.</summary>
+    public static bool HasTokenOf(MethodBase method, FieldInfo field) => BodyOf(method).IndexOf(BitConverter.GetBytes(field.MetadataToken)) >= 0;
+
+    private static byte[] BodyOf(MethodBase method) => method.GetMethodBody()?.GetILAsByteArray() ?? [];
 }
 
 /// <param name="Targets">The offsets that it may branch to.</param>
-internal readonly record struct Instruction(int Offset, OpCode Code, int[] Targets)
+internal readonly record struct Instruction(MethodBase Method, int Offset, OpCode Code, ReadOnlyMemory<byte> Operand, int[] Targets)
 {
     public MemberInfo? Member { get; init; }
 
     /// <summary>The number of the argument or local variable, if it names one.</summary>
     public int Variable { get; init; }
+
+    /// <summary>The string that <c>ldstr</c> loads.</summary>
+    public string ResolveString() => Method.Module.ResolveString(BitConverter.ToInt32(Operand.Span));
+
+    public MemberInfo? ResolveToken() => Method.Module.ResolveMember(
+        BitConverter.ToInt32(Operand.Span),
+        Method.DeclaringType?.GetGenericArguments(),
+        Method.IsGenericMethod ? Method.GetGenericArguments() : null);
 }

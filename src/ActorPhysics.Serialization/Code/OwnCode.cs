@@ -1,8 +1,6 @@
 using System.Reflection;
-using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What the IL of a method tells, together with that of the methods of its own class that it uses.</summary>
 internal static class OwnCode

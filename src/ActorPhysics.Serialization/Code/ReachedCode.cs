@@ -4,9 +4,8 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Migration;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Some methods, and all that they may call outside .NET.</summary>
 internal sealed class ReachedCode

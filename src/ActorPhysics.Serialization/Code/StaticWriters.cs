@@ -1,10 +1,8 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Migration;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Finds the code that gives a static field its value after the initializer, as a program does that fills a table at its start.</summary>
 internal static class StaticWriters
@@ -20,18 +18,15 @@ internal static class StaticWriters
     public static IEnumerable<MethodBase> In(Assembly assembly, FieldInfo[] fields)
     {
         List<MethodBase> writers = [];
-        _ = RoundTrip.Attempt(() => writers.AddRange(assembly.GetTypes()
-            .SelectMany(type => type.GetMembers(TypeShape.Declared | BindingFlags.Static).OfType<MethodBase>())
-            .Where(method => Writes(method, fields))));
+        _ = RoundTrip.Attempt(() => writers.AddRange(MethodCode.MethodsIn(assembly).Where(method => Writes(method, fields))));
         return writers;
     }
 
     private static bool Writes(MethodBase method, FieldInfo[] fields)
     {
         // Resolving the tokens of a whole application would slow its start.
-        byte[] body = method.GetMethodBody()?.GetILAsByteArray() ?? [];
         FieldInfo[] named = Array.FindAll(fields, field =>
-            field.Module != method.Module || field.DeclaringType!.IsGenericType || body.IndexOf(BitConverter.GetBytes(field.MetadataToken)) >= 0);
+            field.Module != method.Module || field.DeclaringType!.IsGenericType || MethodCode.HasTokenOf(method, field));
         Instruction[] code = [];
         _ = RoundTrip.Attempt(() => code = named is [] ? [] : [.. MethodCode.InstructionsOf(method)]);
         return named.Any(field => code.Any(each => each.Member is FieldInfo used && used.HasSameMetadataDefinitionAs(field)

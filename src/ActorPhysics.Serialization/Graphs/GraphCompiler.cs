@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using ActorPhysics.Entities.Storage;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Graphs;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Builds the <see cref="Graph{T}"/> of a state's type, if copying its values is the same as storing and loading them.</summary>
 internal sealed class GraphCompiler(StoredTypes types)

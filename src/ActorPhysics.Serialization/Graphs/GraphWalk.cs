@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
-using ActorPhysics.Wire.Machines;
 
-namespace ActorPhysics.Entities.Graphs;
+namespace ActorPhysics.Serialization;
 
 /// <summary>One pass over a state. It notes the objects for which it would matter that they occur twice.</summary>
 internal sealed class GraphWalk(int expectedObjects = 0)
@@ -16,7 +15,7 @@ internal sealed class GraphWalk(int expectedObjects = 0)
     /// <summary>Whether it has met a value that only the general stored form can hold. Its result then means nothing.</summary>
     public bool HasFailed { get; set; }
 
-    /// <inheritdoc cref="Storage.WriteContext.IsExtended"/>
+    /// <inheritdoc cref="WriteContext.IsExtended"/>
     public bool IsExtended { get; set; }
 
     public int Count => _objects.Count;
@@ -27,7 +26,7 @@ internal sealed class GraphWalk(int expectedObjects = 0)
     public void Spend(int bytes)
     {
         _bytes += bytes;
-        HasFailed |= _bytes > EntityRequests.MaxValueBytes;
+        HasFailed |= _bytes > StoredCodec.MaxValueBytes;
     }
 
     /// <summary><see cref="Leave"/> must follow if it returns true.</summary>

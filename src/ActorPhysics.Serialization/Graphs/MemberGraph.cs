@@ -1,9 +1,8 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Text.Json;
-using ActorPhysics.Entities.Storage;
 
-namespace ActorPhysics.Entities.Graphs;
+namespace ActorPhysics.Serialization;
 
 /// <summary>One field of an <see cref="ObjectGraph{T}"/>.</summary>
 internal abstract class MemberGraph<TOwner>

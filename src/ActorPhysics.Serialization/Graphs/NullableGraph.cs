@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace ActorPhysics.Entities.Graphs;
+namespace ActorPhysics.Serialization;
 
 internal sealed class NullableGraph<T>(Graph<T> inner) : Graph<T?>
     where T : struct

@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using ActorPhysics.Entities.Storage;
 
-namespace ActorPhysics.Entities.Graphs;
+namespace ActorPhysics.Serialization;
 
 /// <summary>The part of an <see cref="ObjectGraph{T}"/> that is set after its creation, because a type may contain itself.</summary>
 internal interface IObjectGraph

@@ -2,9 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Graphs;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A string, or a value type that JSON restores bit for bit.</summary>
 internal sealed class ScalarGraph<T>(JsonSerializerOptions options) : Graph<T>

@@ -1,24 +1,18 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Graphs;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// The quick way with states that are only data: it copies and compares objects where the general way decodes and encodes them. A sample of its
 /// results is checked against that way, and one difference ends its use. Thread-safe. See docs/design/call-path.md.
 /// </summary>
-internal abstract class StateGraph(ValueCodec codec)
+internal abstract class StateGraph(StoredCodec codec)
 {
     private const int FirstChecks = 16;
     private const int CheckEvery = 1024;
-    private const int LongestKeptScratchBytes = 512 * 1024;
-
-    [ThreadStatic]
-    private static ArrayBufferWriter<byte>? _scratch;
 
     private long _copies;
     private long _writes;
@@ -28,7 +22,7 @@ internal abstract class StateGraph(ValueCodec codec)
     public bool IsDistrusted => _isDistrusted;
 
     /// <summary>Null if the type needs the general way.</summary>
-    public static StateGraph? For(ValueCodec codec) =>
+    public static StateGraph? For(StoredCodec codec) =>
         RuntimeFeature.IsDynamicCodeSupported && new GraphCompiler(codec.Types).Compile(codec.Type, codec.Root) is { } root
             ? (StateGraph)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(codec.Type), codec, root)!
             : null;
@@ -68,8 +62,7 @@ internal abstract class StateGraph(ValueCodec codec)
     /// <summary>Null if a converter refuses a value. The general way then says why.</summary>
     public ByteString? TryWrite(object kept)
     {
-        ArrayBufferWriter<byte> json = _scratch ?? new();
-        json.ResetWrittenCount();
+        using var json = ScratchBuffer.Rent();
         var walk = new GraphWalk();
         try
         {
@@ -86,7 +79,6 @@ internal abstract class StateGraph(ValueCodec codec)
             json.Write(new JsonTrailer(JsonForm.Fields, StringOrder: 0).ToBytes());
         }
 
-        _scratch = json.Capacity <= LongestKeptScratchBytes ? json : null;
         return ByteString.CopyFrom(json.WrittenSpan);
     }
 
@@ -103,16 +95,16 @@ internal abstract class StateGraph(ValueCodec codec)
     {
         try
         {
-            return codec.Encode(working, maxBytes: int.MaxValue) == json && Keep(codec.Decode(json.Span)!, kept, new GraphWalk()) == kept;
+            return new StoredDocument(codec, working).Verify() == json && Keep(codec.Decode(json.Span)!, kept, new GraphWalk()) == kept;
         }
-        catch (EntityException fault)
+        catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             // The caller refuses such a state anyway.
-            return fault.Failure == EntityFailure.TooLarge;
+            return fault is CodecException { Failure: CodecFailure.TooLarge };
         }
     }
 
-    private sealed class Typed<T>(ValueCodec codec, Graph<T> root) : StateGraph(codec)
+    private sealed class Typed<T>(StoredCodec codec, Graph<T> root) : StateGraph(codec)
         where T : class
     {
         protected override object Copy(object kept, GraphWalk walk) => root.Copy((T)kept, walk);

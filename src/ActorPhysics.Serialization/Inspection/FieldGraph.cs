@@ -3,21 +3,20 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>How to get from an object of a state to those that it holds. Of libraries, only collections and tuples are entered.</summary>
-internal sealed class StateGraph
+internal sealed class FieldGraph
 {
-    private static readonly ConcurrentDictionary<Type, StateGraph> ByType = new();
+    private static readonly ConcurrentDictionary<Type, FieldGraph> ByType = new();
     private static readonly ConcurrentDictionary<Assembly, Type[]> TypesByAssembly = new();
 
     private readonly PropertyInfo? _count;
     private readonly PropertyInfo? _items;
     private readonly Lazy<bool> _isImmutable;
 
-    private StateGraph(Type type)
+    private FieldGraph(Type type)
     {
         Type? collection = type.IsArray ? type : TypeShape.Lineage(type).FirstOrDefault(each => each.Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true);
         _items = collection?.GetProperty("UnorderedItems");
@@ -25,7 +24,7 @@ internal sealed class StateGraph
         _count = IsCollection ? collection!.GetProperty("Count") ?? collection.GetProperty("Length") : null;
         IsUnordered = IsCollection && (_items is not null || collection!.Name.Contains("Set", StringComparison.Ordinal) || collection.Name.Contains("Dictionary", StringComparison.Ordinal));
         Fields = [.. TypeShape.Lineage(type).Where(IsEntered).SelectMany(each => each.GetFields(TypeShape.Declared)).Where(each => !IsDeclaredNotState(each))];
-        IsMutable = type == typeof(StateStore) || type == typeof(StringBuilder) || type == typeof(MemoryStream)
+        IsMutable = type.IsAssignableTo(typeof(IRevised)) || type == typeof(StringBuilder) || type == typeof(MemoryStream)
             || (!type.IsValueType && ((IsCollection && !IsFrozen(collection!)) || Fields.Any(each => !each.IsInitOnly)));
         _isImmutable = new(() => HoldsNothingMutable(type, []));
     }
@@ -40,7 +39,7 @@ internal sealed class StateGraph
     /// <summary>Whether nothing can change that a variable of this type leads to.</summary>
     public bool IsDeeplyImmutable => _isImmutable.Value;
 
-    public static StateGraph Of(Type type) => ByType.GetOrAdd(type, static each => new StateGraph(each));
+    public static FieldGraph Of(Type type) => ByType.GetOrAdd(type, static each => new FieldGraph(each));
 
     /// <summary>The concrete types that a variable may hold, as far as its own assembly and one other show.</summary>
     public static IEnumerable<Type> SubtypesOf(Type type, Assembly other) =>
@@ -58,11 +57,6 @@ internal sealed class StateGraph
         }
     });
 
-    /// <summary>As in the source: without the decoration of a property's or a parameter's field.</summary>
-    public static string NameOf(FieldInfo field) => field.Name.StartsWith('<') ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
-
-    public static string PathOf(FieldInfo field) => $"{TypeShape.NameOf(field.DeclaringType!)}.{NameOf(field)}";
-
     public int CountOf(object value) => _count?.GetValue(value) as int? ?? 0;
 
     public IEnumerable ItemsOf(object value) => !IsCollection ? Array.Empty<object>() : (IEnumerable)(_items?.GetValue(value) ?? value);
@@ -74,9 +68,12 @@ internal sealed class StateGraph
 
     private static bool IsDeclaredNotState(FieldInfo field)
     {
-        MemberInfo?[] members = [field, field.DeclaringType!.GetProperties(TypeShape.Declared).FirstOrDefault(property => property.Name == NameOf(field))];
+        PropertyInfo? backed = Array.Find(field.DeclaringType!.GetProperties(TypeShape.Declared), each => each.Name == TypeShape.NameOf(field));
         return field.FieldType.IsAssignableTo(typeof(Delegate)) || field.FieldType.IsPointer || LibraryCalls.IsDiagnostic(field.FieldType)
-            || members.Any(member => member?.IsDefined(typeof(NotStateAttribute)) == true || member?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.Always);
+            || IsMarked(field) || (backed is not null && IsMarked(backed));
+
+        static bool IsMarked(MemberInfo member) =>
+            EngineTypes.IsMarkedNotState(member) || member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.Always;
     }
 
     private static bool HoldsNothingMutable(Type type, HashSet<Type> seen)
@@ -86,7 +83,7 @@ internal sealed class StateGraph
             return true;
         }
 
-        StateGraph graph = Of(type);
+        FieldGraph graph = Of(type);
         if (graph.IsCollection)
         {
             return !graph.IsMutable && type.GenericTypeArguments.All(each => HoldsNothingMutable(each, seen));

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Hashes of the fields of one machine that a snapshot might lose, at one moment. They stay comparable after the machine has changed.</summary>
 internal sealed class FieldSample
@@ -14,17 +14,17 @@ internal sealed class FieldSample
     private FieldSample(MachineLayout layout, object machine)
     {
         _layout = layout;
-        _fields = layout.Unstored.Concat(layout.Doubtful).ToDictionary(field => field, field => (new GraphWalk(MaxObjects).Hash(field.GetValue(machine)), GraphWalk.IsBlank(field.GetValue(machine))));
+        _fields = layout.Unstored.Concat(layout.Doubtful).ToDictionary(field => field, field => (new FieldWalk(MaxObjects).Hash(field.GetValue(machine)), FieldWalk.IsBlank(field.GetValue(machine))));
         foreach (FieldInfo field in layout.UncapturedMembers is [] ? [] : layout.State)
         {
-            new GraphWalk(MaxObjects) { OnField = Count }.Hash(field.GetValue(machine));
+            new FieldWalk(MaxObjects) { OnField = Count }.Hash(field.GetValue(machine));
         }
     }
 
     /// <summary>Null if the code shows nothing that could be lost.</summary>
-    public static FieldSample? Of(IReplicatedStateMachine machine) =>
+    public static FieldSample? Of(object machine) =>
         MachineLayout.Of(machine) is { } layout && layout.Unstored.Length + layout.Doubtful.Length + layout.UncapturedMembers.Length > 0
-            ? MachineLayout.Attempt(() => new FieldSample(layout, MachineLayout.InstanceOf(machine)))
+            ? RoundTrip.OrNull(() => new FieldSample(layout, IWrapper.InstanceOf(machine)))
             : null;
 
     /// <summary>What the restored machine lacks of this one. A field that Restore rebuilds in another way, such as an index, is not lost.</summary>
@@ -50,7 +50,7 @@ internal sealed class FieldSample
     public FieldInfo? Doubt(FieldSample? initial, bool isRestoreTried) => ChangedSince(initial, _layout.Doubtful.Concat(isRestoreTried ? [] : _layout.Unstored));
 
     private static string? Describe(FieldInfo? lost) => lost is null ? null
-        : $"Commands change {StateGraph.PathOf(lost)} and results depend on it, but it does not come back. Add it to Capture and Restore, or mark it [NotState].";
+        : $"Commands change {TypeShape.PathOf(lost)} and results depend on it, but it does not come back. Add it to Capture and Restore, or mark it [NotState].";
 
     private FieldInfo? ChangedSince(FieldSample? initial, IEnumerable<FieldInfo> fields) =>
         initial?._layout != _layout ? null : fields.FirstOrDefault(field => _fields[field].Hash != initial._fields[field].Hash);
@@ -60,7 +60,7 @@ internal sealed class FieldSample
         if (_layout.UncapturedMembers.Contains(member))
         {
             (int count, int filled) = _members.GetValueOrDefault(member);
-            _members[member] = (count + 1, filled + (GraphWalk.IsBlank(value) ? 0 : 1));
+            _members[member] = (count + 1, filled + (FieldWalk.IsBlank(value) ? 0 : 1));
         }
 
         return true;

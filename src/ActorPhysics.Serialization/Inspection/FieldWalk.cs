@@ -1,10 +1,10 @@
 using System.Reflection;
 using System.Text;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Hashes what a value holds, up to a number of objects. Hashes are valid within one process, and ignore the order of sets and dictionaries.</summary>
-internal sealed class GraphWalk(int maxObjects)
+internal sealed class FieldWalk(int maxObjects)
 {
     private const int MaxDepth = 64;
 
@@ -27,7 +27,7 @@ internal sealed class GraphWalk(int maxObjects)
 
     /// <summary>Null, a default value or an empty collection.</summary>
     public static bool IsBlank(object? value) => value is null or "" || (value.GetType().IsValueType && value.Equals(System.Runtime.CompilerServices.RuntimeHelpers.GetUninitializedObject(value.GetType())))
-        || (StateGraph.Of(value.GetType()) is { IsCollection: true } graph && !graph.ItemsOf(value).GetEnumerator().MoveNext());
+        || (FieldGraph.Of(value.GetType()) is { IsCollection: true } graph && !graph.ItemsOf(value).GetEnumerator().MoveNext());
 
     public ulong Hash(object? value) => Hash(value, 0);
 
@@ -36,7 +36,7 @@ internal sealed class GraphWalk(int maxObjects)
     private static ulong HashOfLeaf(object value) => value switch
     {
         long number => (ulong)number,
-        StateStore store => (ulong)store.Revision,
+        IRevised store => (ulong)store.Revision,
         StringBuilder text => (ulong)text.Length,
         MemoryStream bytes => (ulong)bytes.Length,
         string or ValueType => (ulong)value.GetHashCode(),
@@ -51,7 +51,7 @@ internal sealed class GraphWalk(int maxObjects)
             return 0;
         }
 
-        StateGraph graph = StateGraph.Of(value.GetType());
+        FieldGraph graph = FieldGraph.Of(value.GetType());
         if ((SkipsImmutable && graph.IsDeeplyImmutable) || (graph.IsMutable && !_seen.Add(value)))
         {
             return 1;
@@ -78,11 +78,11 @@ internal sealed class GraphWalk(int maxObjects)
         return hash;
     }
 
-    private ulong HashOfItems(object collection, StateGraph graph, int depth)
+    private ulong HashOfItems(object collection, FieldGraph graph, int depth)
     {
         ulong hash = 0;
         if (!(SkipsImmutable && collection.GetType() is var type && (type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments) is [_, ..] items
-            && Array.TrueForAll(items, each => StateGraph.Of(each).IsDeeplyImmutable)))
+            && Array.TrueForAll(items, each => FieldGraph.Of(each).IsDeeplyImmutable)))
         {
             foreach (object? item in graph.ItemsOf(collection))
             {

@@ -1,7 +1,7 @@
 using System.Numerics;
 using System.Reflection;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Checks each fork of one definition's machines before anything is applied to it. After one bad fork none is trusted.</summary>
 internal sealed class ForkCheck
@@ -20,11 +20,11 @@ internal sealed class ForkCheck
     /// <summary>Returns <see cref="Problem"/> to one caller only.</summary>
     public string? TakeNewProblem() => Problem is not null && !Interlocked.Exchange(ref _isTaken, true) ? Problem : null;
 
-    public bool Accepts(IReplicatedStateMachine machine, IReplicatedStateMachine fork)
+    public bool Accepts(object machine, object fork)
     {
-        (object original, object copy) = (MachineLayout.InstanceOf(machine), MachineLayout.InstanceOf(fork));
+        (object original, object copy) = (IWrapper.InstanceOf(machine), IWrapper.InstanceOf(fork));
         string? problem = ReferenceEquals(original, copy) ? "returns the machine itself"
-            : original.GetType() == copy.GetType() && MachineLayout.Of(machine) is { } layout ? MachineLayout.Attempt(() => Compare(layout, original, copy))
+            : original.GetType() == copy.GetType() && MachineLayout.Of(machine) is { } layout ? RoundTrip.OrNull(() => Compare(layout, original, copy))
             : null;
         if (problem is not null)
         {
@@ -36,12 +36,12 @@ internal sealed class ForkCheck
 
     private static bool Differ(object? one, object? other, int maxObjects)
     {
-        if (ReferenceEquals(one, other) || one is StateStore || (one is ValueType && one.Equals(other)))
+        if (ReferenceEquals(one, other) || one is IRevised || (one is ValueType && one.Equals(other)))
         {
             return false;
         }
 
-        (GraphWalk first, GraphWalk second) = (new(maxObjects), new(maxObjects));
+        (FieldWalk first, FieldWalk second) = (new(maxObjects), new(maxObjects));
         return first.Hash(one) != second.Hash(other) && !(first.IsCut && second.IsCut);
     }
 
@@ -55,6 +55,6 @@ internal sealed class ForkCheck
         }
 
         FieldInfo? lost = Array.Find(layout.State, field => Differ(field.GetValue(original), field.GetValue(copy), maxObjects));
-        return lost is null ? null : $"does not copy {StateGraph.PathOf(lost)}";
+        return lost is null ? null : $"does not copy {TypeShape.PathOf(lost)}";
     }
 }

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What the fields of a user's machine class are for, judged from its code. See docs/design/state-checks.md.</summary>
 internal sealed class MachineLayout
@@ -18,13 +17,13 @@ internal sealed class MachineLayout
     private MachineLayout(Type type)
     {
         var numbers = new FieldNumbers();
-        Type contract = TypeShape.Lineage(type).FirstOrDefault(each => each.IsGenericType && each.GetGenericTypeDefinition() == typeof(StateMachine<,,,>)) ?? typeof(IReplicatedStateMachine);
+        Type contract = EngineTypes.ContractOf(type);
         FieldFlow FlowOf(string name) => FieldFlow.Of(type, numbers, [FieldFlow.Resolve(contract.GetMethod(name)!, type)!]);
         (FieldFlow apply, FieldFlow query, FieldFlow capture, FieldFlow restore) = (FlowOf("Apply"), FlowOf("Query"), FlowOf("Capture"), FlowOf("Restore"));
         FieldFlow constructors = FieldFlow.Of(type, numbers, type.GetConstructors(TypeShape.Declared));
         FieldFlow moves = FieldFlow.Of(type, numbers, type.GetMethods(TypeShape.Declared).Where(each => each.Name.EndsWith("Partition", StringComparison.Ordinal) || each.Name.EndsWith("Absorb", StringComparison.Ordinal)));
 
-        FieldInfo[] own = StateGraph.Of(type).Fields;
+        FieldInfo[] own = FieldGraph.Of(type).Fields;
         FieldSet all = numbers.Of(own);
 
         // A machine that hands itself to a serializer names no field.
@@ -39,7 +38,7 @@ internal sealed class MachineLayout
         // A query cannot refill what it does not write.
         FieldSet doubtful = (read & apply.Refilled) - query.Output - stored;
         FieldInfo[] Those(IEnumerable<FieldInfo> fields, FieldSet set) => [.. fields.Where(field => set.Overlaps(numbers.Of(field)))];
-        FieldInfo[] inner = [.. numbers.All.Where(field => !type.IsAssignableTo(field.DeclaringType) && StateGraph.Of(field.DeclaringType!).Fields.Contains(field))];
+        FieldInfo[] inner = [.. numbers.All.Where(field => !type.IsAssignableTo(field.DeclaringType) && FieldGraph.Of(field.DeclaringType!).Fields.Contains(field))];
         Type[] projected = [.. Those(inner, capture.Mentioned).Select(field => field.DeclaringType!)];
 
         State = Those(own, read - doubtful);
@@ -51,7 +50,7 @@ internal sealed class MachineLayout
         UncapturedMembers = [.. Those(inner, read - doubtful - capture.Mentioned).Where(field => projected.Contains(field.DeclaringType))];
         QueryMayWrite = !query.IsComplete || query.Writes.Exists(write => !write.Path.Overlaps(all - stored));
         Queried = [.. Those(own, (stored - capture.Written) & (query.IsComplete ? query.Mentioned : all))
-            .Where(field => query.Written.Overlaps(numbers.Of(field)) || !StateGraph.Of(field.FieldType).IsDeeplyImmutable)];
+            .Where(field => query.Written.Overlaps(numbers.Of(field)) || !FieldGraph.Of(field.FieldType).IsDeeplyImmutable)];
         LazyMembers = [.. Those(inner, query.Written).Where(field => IsNamedAsCache(field) || (!field.IsPublic && !field.Name.StartsWith('<')
             && (!field.FieldType.IsValueType || field.FieldType == typeof(bool) || Nullable.GetUnderlyingType(field.FieldType) is not null) && !field.IsInitOnly))];
         _mutatedTypes = apply.IsComplete ? [.. apply.MutatedTypes.Union(moves.MutatedTypes)] : null;
@@ -88,25 +87,16 @@ internal sealed class MachineLayout
     /// <summary>Whether Capture reads a clock or makes an id.</summary>
     public bool CaptureVaries { get; }
 
-    /// <summary>The user's own object behind a machine.</summary>
-    public static object InstanceOf(IReplicatedStateMachine machine) => (machine as IMachineWrapper)?.Instance ?? machine;
-
     /// <summary>Null for our own machines, and if the code cannot be read, as under Native AOT.</summary>
-    public static MachineLayout? Of(IReplicatedStateMachine machine) => !RuntimeFeature.IsDynamicCodeSupported ? null
-        : ByType.GetOrAdd(InstanceOf(machine).GetType(), static type => new(() => LibraryCalls.IsOurs(type) ? null : Attempt(() => new MachineLayout(type)))).Value;
+    public static MachineLayout? OfClass(Type machine) => RuntimeFeature.IsDynamicCodeSupported
+        ? ByType.GetOrAdd(machine, static type => new(() => LibraryCalls.IsOurs(type) ? null : RoundTrip.OrNull(() => new MachineLayout(type)))).Value
+        : null;
+
+    public static MachineLayout? Of(object machine) => OfClass(IWrapper.InstanceOf(machine).GetType());
 
     /// <summary>Whether the value holds an object of the machine that commands change in place.</summary>
-    public static bool CommandsChange(IReplicatedStateMachine machine, object? value) => Of(machine) is { } layout
-        && (ReferenceEquals(value, InstanceOf(machine)) || Attempt(() => layout.SharedBetween(InstanceOf(machine), [value], MaxCapturedObjects)) is not null);
-
-    /// <summary>A check that fails has found nothing.</summary>
-    public static T? Attempt<T>(Func<T?> check)
-        where T : class
-    {
-        T? result = null;
-        _ = RoundTrip.Attempt(() => result = check());
-        return result;
-    }
+    public static bool CommandsChange(object machine, object? value) => Of(machine) is { } layout
+        && (ReferenceEquals(value, IWrapper.InstanceOf(machine)) || RoundTrip.OrNull(() => layout.SharedBetween(IWrapper.InstanceOf(machine), [value], MaxCapturedObjects)) is not null);
 
     /// <summary>The values of a copy's fields that commands change.</summary>
     public IEnumerable<object?> ValuesIn(object copy) => _changed.Select(field => field.GetValue(copy));
@@ -121,7 +111,7 @@ internal sealed class MachineLayout
         }
 
         var holders = new Dictionary<object, FieldInfo>(ReferenceEqualityComparer.Instance);
-        foreach (FieldInfo field in _changed.Where(each => !StateGraph.Of(each.FieldType).IsDeeplyImmutable))
+        foreach (FieldInfo field in _changed.Where(each => !FieldGraph.Of(each.FieldType).IsDeeplyImmutable))
         {
             Walk(field.GetValue(machine), found => _ = _mutatedTypes?.Any(type => type.IsInstanceOfType(found)) != false && found is not Array { Length: 0 } && holders.TryAdd(found, field));
         }
@@ -129,12 +119,12 @@ internal sealed class MachineLayout
         string? shared = null;
         foreach (object? value in holders.Count == 0 ? [] : values)
         {
-            Walk(value, found => shared ??= holders.TryGetValue(found, out FieldInfo? field) ? $"a {TypeShape.NameOf(found.GetType())} of {StateGraph.PathOf(field)}" : null);
+            Walk(value, found => shared ??= holders.TryGetValue(found, out FieldInfo? field) ? $"a {TypeShape.NameOf(found.GetType())} of {TypeShape.PathOf(field)}" : null);
         }
 
         return shared;
 
-        void Walk(object? value, Action<object> onMutable) => new GraphWalk(maxObjects) { SkipsImmutable = true, OnMutable = onMutable }.Hash(value);
+        void Walk(object? value, Action<object> onMutable) => new FieldWalk(maxObjects) { SkipsImmutable = true, OnMutable = onMutable }.Hash(value);
     }
 
     /// <summary>Whether Restore takes the field from a member of the snapshot that Capture leaves at its default, and from no other.</summary>
@@ -146,7 +136,7 @@ internal sealed class MachineLayout
         FieldSet filled = capture.Fed | (capture.Mentioned - capture.Initialized);
         return capture.IsComplete && !sources.Overlaps(filled)
             && numbers.All.Where(member => created.Contains(member.DeclaringType) && !filled.Overlaps(numbers.Of(member))).Any(member =>
-                sources.Overlaps(numbers.Of(member)) || StateGraph.NameOf(member).Equals(StateGraph.NameOf(field).TrimStart('_'), StringComparison.OrdinalIgnoreCase));
+                sources.Overlaps(numbers.Of(member)) || TypeShape.NameOf(member).Equals(TypeShape.NameOf(field).TrimStart('_'), StringComparison.OrdinalIgnoreCase));
     }
 
     private static bool IsNamedAsCache(FieldInfo field) => field.Name.Contains("cache", StringComparison.OrdinalIgnoreCase) || field.Name.Contains("scratch", StringComparison.OrdinalIgnoreCase);

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Hashes the stored fields of one machine before and after its queries. Each query earns credit and each deep hash spends it, which bounds their share of the time.
@@ -21,7 +21,7 @@ internal sealed class QueryCheck(object machine, MachineLayout layout)
     public FieldInfo? Changed { get; private set; }
 
     /// <summary>Null if no query of this machine can change anything.</summary>
-    public static QueryCheck? For(IReplicatedStateMachine machine) => MachineLayout.Of(machine) is { Queried: [_, ..] } layout ? new(MachineLayout.InstanceOf(machine), layout) : null;
+    public static QueryCheck? For(object machine) => MachineLayout.Of(machine) is { Queried: [_, ..] } layout ? new(IWrapper.InstanceOf(machine), layout) : null;
 
     /// <returns>What to pass to <see cref="End"/>; null if this query is not checked.</returns>
     public ulong?[]? Begin()
@@ -41,19 +41,19 @@ internal sealed class QueryCheck(object machine, MachineLayout layout)
         }
     }
 
-    private ulong?[]? Hashes() => MachineLayout.Attempt(() => Array.ConvertAll(layout.Queried, field => field.GetValue(machine) is { } value ? Hash(value) : (ulong?)null));
+    private ulong?[]? Hashes() => RoundTrip.OrNull(() => Array.ConvertAll(layout.Queried, field => field.GetValue(machine) is { } value ? Hash(value) : (ulong?)null));
 
     private ulong Hash(object value)
     {
         // A change to an immutable value shows in its identity, however large it is.
         ulong shallow = value is ValueType or string ? (ulong)value.GetHashCode()
-            : (ulong)RuntimeHelpers.GetHashCode(value) + (ulong)((value as StateStore)?.Revision ?? StateGraph.Of(value.GetType()).CountOf(value));
+            : (ulong)RuntimeHelpers.GetHashCode(value) + (ulong)((value as IRevised)?.Revision ?? FieldGraph.Of(value.GetType()).CountOf(value));
         if (!_isDeep)
         {
             return shallow;
         }
 
-        var walk = new GraphWalk(MaxObjects) { OnField = (member, _) => !layout.LazyMembers.Contains(member) };
+        var walk = new FieldWalk(MaxObjects) { OnField = (member, _) => !layout.LazyMembers.Contains(member) };
         ulong deep = walk.Hash(value);
         _debt += LeastCost + walk.Visited;
         return walk.IsCut ? deep ^ shallow : deep;

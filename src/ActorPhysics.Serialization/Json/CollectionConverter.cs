@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Writes a collection as the serializer does wherever that loses nothing. A map whose keys cannot be property names is an array of
@@ -13,7 +13,7 @@ namespace ActorPhysics.Wire.Machines.Json;
 /// </summary>
 internal sealed class CollectionConverter<TCollection, TKey>(CollectionKind kind, JsonSerializerOptions plain) : JsonConverter<TCollection>
 {
-    private const string ComparerName = "$comparer";
+    private const string ComparerName = StoredCollection.ComparerName;
 
     private JsonConverter<TKey> KeyNames => field ??= (JsonConverter<TKey>)plain.GetConverter(typeof(TKey));
 
@@ -60,7 +60,7 @@ internal sealed class CollectionConverter<TCollection, TKey>(CollectionKind kind
         }
 
         DocumentContext context = DocumentContext.Current;
-        bool isWrapped = context.Trailer.Form != JsonForm.Plain && IsWrapper(reader);
+        bool isWrapped = context.Trailer.Form != JsonForm.Plain && StoredCollection.IsWrapper(reader);
         (string? name, int id) = (null, 0);
         if (isWrapped)
         {
@@ -83,9 +83,6 @@ internal sealed class CollectionConverter<TCollection, TKey>(CollectionKind kind
         context.Identify(built, id);
         return (TCollection)context.Original(built);
     }
-
-    private static bool IsWrapper(Utf8JsonReader ahead) =>
-        ahead.TokenType == JsonTokenType.StartObject && ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName && ahead.ValueTextEquals(ComparerName);
 
     private bool IsName(object? key) => key is not (null or ComparerName) && plain.DictionaryKeyPolicy is null
         && ScalarConverters.IsSimple(typeof(TKey)) && !ScalarConverters.NeedsExtension(key);

@@ -4,9 +4,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
-/// <summary>A user's generated JSON metadata under the options of <see cref="JsonPayload"/>. It writes and reads what reflection does.</summary>
+/// <summary>A user's generated JSON metadata under the options of <see cref="PayloadOptions"/>. It writes and reads what reflection does.</summary>
 internal sealed class ContextResolver : IJsonTypeInfoResolver
 {
     private static readonly ConditionalWeakTable<IJsonTypeInfoResolver, ContextResolver> Known = [];
@@ -16,8 +16,8 @@ internal sealed class ContextResolver : IJsonTypeInfoResolver
     private ContextResolver(IJsonTypeInfoResolver context)
     {
         _context = context;
-        Strict = new JsonSerializerOptions(JsonPayload.Strict) { TypeInfoResolver = this };
-        Lenient = new JsonSerializerOptions(JsonPayload.Lenient) { TypeInfoResolver = this };
+        Strict = new JsonSerializerOptions(PayloadOptions.Strict) { TypeInfoResolver = this };
+        Lenient = new JsonSerializerOptions(PayloadOptions.Lenient) { TypeInfoResolver = this };
         Strict.MakeReadOnly();
         Lenient.MakeReadOnly();
     }
@@ -50,7 +50,7 @@ internal sealed class ContextResolver : IJsonTypeInfoResolver
         JsonTypeInfo? info = Generated(type, options);
         if (HasReflection)
         {
-            JsonTypeInfo? reflected = JsonPayload.Lenient.TypeInfoResolver!.GetTypeInfo(type, options);
+            JsonTypeInfo? reflected = PayloadOptions.Lenient.TypeInfoResolver!.GetTypeInfo(type, options);
             return info is not null && reflected is not null && !Renames(type) && BehavesAlike(info, reflected) ? info : reflected;
         }
 

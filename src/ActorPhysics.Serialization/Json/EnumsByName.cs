@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Writes enums by name, so that a value which is inserted or moved does not change what a stored one means.</summary>
 internal sealed class EnumsByName : JsonConverterFactory

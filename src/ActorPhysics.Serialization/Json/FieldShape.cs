@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>One instance field, and the property that it backs if the compiler made it for one.</summary>
 internal sealed class FieldShape
@@ -21,7 +21,7 @@ internal sealed class FieldShape
     public FieldShape(FieldInfo field, TypeShape owner)
     {
         Field = field;
-        Name = field.Name.StartsWith('<') ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
+        Name = TypeShape.NameOf(field);
         Label = $"{TypeShape.NameOf(owner.Type)}.{Name}";
         Type declaring = field.DeclaringType!;
         PropertyInfo[] properties = declaring.GetProperties(TypeShape.Declared);
@@ -94,5 +94,5 @@ internal sealed class FieldShape
     private static bool IsHashCode(FieldInfo field) =>
         (field.FieldType == typeof(int) || field.FieldType == typeof(int?)) && field.Name.Contains("hash", StringComparison.OrdinalIgnoreCase)
         && field.DeclaringType!.GetMethod(nameof(GetHashCode), TypeShape.Declared, []) is { } method && !method.IsDefined(typeof(CompilerGeneratedAttribute))
-        && (ContextRules.IsNative || method.GetMethodBody()?.GetILAsByteArray().AsSpan().IndexOf(BitConverter.GetBytes(field.MetadataToken)) >= 0);
+        && (ContextRules.IsNative || MethodCode.HasTokenOf(method, field));
 }

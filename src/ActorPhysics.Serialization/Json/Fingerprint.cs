@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What a value is used for, which decides how alike its copy must be.</summary>
 internal enum ValueRole
@@ -72,8 +72,6 @@ internal sealed class Fingerprint
 
     /// <summary>Whether a part was skipped because a user's converter is responsible for it.</summary>
     public bool IsPartial { get; private set; }
-
-    public bool HasSharedObjects => _shared.Count > 0;
 
     public bool HasStack { get; private set; }
 
@@ -202,7 +200,7 @@ internal sealed class Fingerprint
 
             // Through a read-only interface only the items show. Through the others, a set or a map keeps its own rules.
             ShapeKind.Collection when declared.Type.IsInterface =>
-                (declared.Type.Name == "ICollection`1" || JsonPayload.IsHashOrdered(declared.Type)) && CollectionKind.Of(actual) is { HasComparer: true },
+                (declared.Type.Name == "ICollection`1" || PayloadOptions.IsHashOrdered(declared.Type)) && CollectionKind.Of(actual) is { HasComparer: true },
             ShapeKind.Collection or ShapeKind.Enumerable => !declared.Type.IsInterface && !actual.IsArray && !TypeShape.IsBaseLibrary(actual),
             _ => false,
         };

@@ -5,34 +5,22 @@ using System.Runtime.ExceptionServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Wire.Buffers;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Wire.Machines;
+namespace ActorPhysics.Serialization;
 
-/// <summary>
-/// Payloads as JSON in UTF-8 (RFC 8259). A value comes back equal or is refused when it is encoded (docs/serialization.md). The types decide what may be
-/// read: no type names travel, and a hierarchy takes part only through the derived types that it declares itself with <c>JsonDerivedType</c>.
-/// </summary>
-public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
+/// <summary>Writes and reads the payloads of state machines. Users know it as <c>JsonCommandCodec</c>.</summary>
+internal sealed class JsonCodec<TValue>
 {
-    private const int LongestKeptScratchBytes = 64 * 1024;
     private const int LongestName = 120;
 
     private static readonly string NotOfType = $"The payload is no JSON of {typeof(TValue).Name}.";
-
-    [ThreadStatic]
-    private static PooledBuffer? _scratch;
 
     private readonly JsonSerializerOptions _options;
     private readonly Lazy<bool> _isSimple;
     private readonly Layout?[] _layouts = new Layout?[(int)JsonForm.Refused + 1];
     private readonly Lazy<bool> _editsBytes;
 
-    /// <param name="options"><see cref="JsonPayload.Strict"/>, <see cref="JsonPayload.Lenient"/> or the user's own.</param>
-    /// <exception cref="NotSupportedException">The type cannot be JSON, or holds a collection whose order is that of hashes.</exception>
-    public JsonCommandCodec(JsonSerializerOptions options)
+    public JsonCodec(JsonSerializerOptions options)
     {
         if (options.TypeInfoResolver is null)
         {
@@ -44,22 +32,22 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
             throw new NotSupportedException(problem);
         }
 
-        JsonPayload.RequireOrdered(typeof(TValue), options);
+        PayloadOptions.RequireOrdered(typeof(TValue), options);
         _options = options;
         _isSimple = new Lazy<bool>(() => Contract.IsSimple(typeof(TValue)));
         _editsBytes = new Lazy<bool>(EditsBytes);
     }
 
     /// <summary>Whether null is a value, as it is for a client that reads a result.</summary>
-    internal bool AllowsNull { get; init; }
+    public bool AllowsNull { get; init; }
 
     /// <summary>The member of the type that cannot round-trip, with the remedy; null if there is none.</summary>
-    internal string? Problem => RoundTrip.IsAvailable(_options) ? Contract.ProblemOf(typeof(TValue)) : null;
+    public string? Problem => RoundTrip.IsAvailable(_options) ? Contract.ProblemOf(typeof(TValue)) : null;
 
     /// <summary>The member of type <see cref="object"/>, with the remedy; null if there is none.</summary>
-    internal string? UntypedMember => RoundTrip.IsAvailable(_options) ? Contract.UntypedMemberOf(typeof(TValue)) : null;
+    public string? UntypedMember => RoundTrip.IsAvailable(_options) ? Contract.UntypedMemberOf(typeof(TValue)) : null;
 
-    internal JsonSerializerOptions Options => _options;
+    public JsonSerializerOptions Options => _options;
 
     private bool DefersRefusal { get; init; }
 
@@ -69,12 +57,6 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
     private JsonContract Contract => field ??= JsonContract.Of(_options);
 
-    /// <summary>A codec with the rules and bytes of <see cref="JsonPayload.Strict"/> that also works under Native AOT, for example for a custom CRDT.</summary>
-    /// <exception cref="NotSupportedException">The context lacks the type.</exception>
-    public static JsonCommandCodec<TValue> FromContext(JsonSerializerContext context) => new(ContextResolver.Of(context).For<TValue>().Strict);
-
-    /// <exception cref="NotSupportedException">The value would not come back equal. The message names the member and the remedy.</exception>
-    /// <exception cref="JsonException">The value breaks a rule of the options, such as null in a member that is not nullable.</exception>
     public void Encode(TValue value, IBufferWriter<byte> output)
     {
         if (!_editsBytes.Value)
@@ -117,14 +99,14 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     }
 
     /// <summary>A refusal without its details. This text may become replicated state, so it must not change between releases.</summary>
-    internal static string Stable(string refusal) => refusal.StartsWith(NotOfType, StringComparison.Ordinal) ? NotOfType : refusal;
+    public static string Stable(string refusal) => refusal.StartsWith(NotOfType, StringComparison.Ordinal) ? NotOfType : refusal;
 
     /// <summary>The codec for commands and queries, which replicas with older code must be able to read. Only a strict reader needs that.</summary>
-    internal JsonCommandCodec<TValue> ForRequests() =>
+    public JsonCodec<TValue> ForRequests() =>
         WritesRequests || _options.UnmappedMemberHandling != JsonUnmappedMemberHandling.Disallow || !IsWalkable ? this : new(_options) { WritesRequests = true };
 
     /// <summary>A request that this codec can decode, without the members that are not set. See <see cref="RequestWalk"/>.</summary>
-    internal ReadOnlyMemory<byte> ForOlderReaders(ReadOnlyMemory<byte> request, bool dropsComputed)
+    public ReadOnlyMemory<byte> ForOlderReaders(ReadOnlyMemory<byte> request, bool dropsComputed)
     {
         JsonForm form = JsonTrailer.Of(request.Span).Form;
         if (!WritesRequests || !LayoutOf(form).HasOmissions)
@@ -149,7 +131,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// The codec for a replica's results. The command has been applied by then, and an exception would halt the group, so a result that does not round-trip
     /// is encoded with the reason, and the client's decoder refuses it.
     /// </summary>
-    internal JsonCommandCodec<TValue> ForReplies() => new(_options) { DefersRefusal = true };
+    public JsonCodec<TValue> ForReplies() => new(_options) { DefersRefusal = true };
 
     /// <summary>
     /// The serializer throws <see cref="JsonException"/>; the others are what a type's own constructor or converter throws to refuse its
@@ -161,7 +143,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     private bool EditsBytes() => IsWalkable && (_isSimple.Value ? [JsonForm.Plain] : (JsonForm[])[JsonForm.Plain, JsonForm.Fields])
         .Select(LayoutOf).Any(layout => layout.HasDeclarations || (WritesRequests && layout.HasOmissions));
 
-    internal Layout LayoutOf(JsonForm form) => _layouts[(int)form] ??= Contract.LayoutOf(typeof(TValue), form);
+    private Layout LayoutOf(JsonForm form) => _layouts[(int)form] ??= Contract.LayoutOf(typeof(TValue), form);
 
     private TValue Read(ReadOnlySpan<byte> json, JsonForm form) => form == JsonForm.Plain
         ? JsonSerializer.Deserialize<TValue>(json, _options)!
@@ -211,27 +193,19 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// <summary>The usual case: one pass, and nothing is read back.</summary>
     private bool TryEncodeSimple(TValue value, IBufferWriter<byte> output)
     {
-        PooledBuffer scratch = _scratch ?? new(maxBytes: PayloadLimits.MaxBytes);
-        _scratch = null;
+        using var scratch = ScratchBuffer.Rent();
         try
         {
             RoundTrip.Serialize(value, Contract.Guarded, scratch);
         }
-        catch (BufferLimitException fault)
-        {
-            throw PayloadLimits.TooLarge(fault);
-        }
         catch (Exception fault) when (fault is NotSupportedException || SaysNoValue(fault))
         {
-            return false;
+            return scratch.HasOverflowed ? throw PayloadLimits.TooLarge() : false;
         }
 
         // The writer turns a lone surrogate into the replacement character.
         bool isExact = scratch.WrittenSpan.IndexOf("\\uFFFD"u8) < 0 && (RuntimeFeature.IsDynamicCodeSupported || typeof(TValue).IsPrimitive || ReadsBack(scratch.WrittenSpan));
         output.Write(isExact ? scratch.WrittenSpan : default);
-        scratch.Clear();
-        scratch.ReleaseIfIdle(LongestKeptScratchBytes);
-        _scratch = scratch;
         return isExact;
     }
 

@@ -4,9 +4,8 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>The serializer options for each <see cref="JsonForm"/>, derived from the user's options.</summary>
 internal sealed class JsonContract
@@ -51,7 +50,7 @@ internal sealed class JsonContract
     /// <summary>See <see cref="PlainSnapshots"/>.</summary>
     public JsonSerializerOptions Recovering { get; }
 
-    public bool AllowsHashOrder => JsonPayload.AllowsHashOrder(_plain);
+    public bool AllowsHashOrder => PayloadOptions.AllowsHashOrder(_plain);
 
     public static JsonContract Of(JsonSerializerOptions options) => ByOptions.GetValue(options, static plain => new JsonContract(plain));
 
@@ -101,7 +100,7 @@ internal sealed class JsonContract
 
         /// <summary>Native AOT leaves other collections to the serializer. A value that needs more does not read back, and is refused.</summary>
         private static bool CanCreate(Type type) => RuntimeFeature.IsDynamicCodeSupported || ScalarConverters.For(type) is not null
-            || (CollectionKind.Of(type) is { HasComparer: true } kind && kind.KeyType == typeof(string) && !JsonPayload.IsHashOrdered(type));
+            || (CollectionKind.Of(type) is { HasComparer: true } kind && kind.KeyType == typeof(string) && !PayloadOptions.IsHashOrdered(type));
 
         private object? ConverterOf(CollectionKind kind) => RuntimeFeature.IsDynamicCodeSupported
             ? Activator.CreateInstance(typeof(CollectionConverter<,>).MakeGenericType(kind.Type, kind.KeyType), kind, contract._reflecting)

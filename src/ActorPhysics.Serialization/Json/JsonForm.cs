@@ -1,4 +1,4 @@
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>How a JSON document is to be read. The numbers are stored.</summary>
 internal enum JsonForm

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Wire.Machines;
+namespace ActorPhysics.Serialization;
 
 internal static class PayloadLimits
 {

@@ -3,18 +3,13 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Wire.Machines;
+namespace ActorPhysics.Serialization;
 
-/// <summary>
-/// How JSON is used for payloads and captured states. Two rules go beyond the serializer's own: nesting is bounded, and a type may hold no
-/// collection whose order is that of hashes. Such an order differs from process to process and from a restored replica to one that was
-/// never restarted; equal states would have unequal bytes, and a machine that walks the collection would part its replica from the others.
-/// </summary>
-public static class JsonPayload
+/// <summary>The serializer's options for payloads and states. Users know them as <c>JsonPayload</c>.</summary>
+internal static class PayloadOptions
 {
-    internal const string HashOrderProblem = "whose order differs between replicas. Use a sorted collection, a list or an array.";
+    public const string HashOrderProblem = "whose order differs between replicas. Use a sorted collection, a list or an array.";
 
     private const int StrictDepth = 32;
     private const int LenientDepth = 64;
@@ -26,24 +21,15 @@ public static class JsonPayload
         typeof(HashSet<>), typeof(ISet<>), typeof(IReadOnlySet<>), typeof(ImmutableHashSet<>), typeof(IImmutableSet<>), typeof(FrozenSet<>),
     ];
 
-    /// <summary>
-    /// For commands and queries: members that the type lacks, duplicate members, missing required ones and nulls where none may be are
-    /// refused, so a misspelt member never passes for an absent one.
-    /// </summary>
     public static JsonSerializerOptions Strict { get; } = Seal(new JsonSerializerOptions(JsonSerializerOptions.Strict), StrictDepth);
-
-    /// <summary>For results, answers and states: members that the reading build does not know are passed over.</summary>
     public static JsonSerializerOptions Lenient { get; } = Seal(new JsonSerializerOptions(), LenientDepth);
 
     /// <summary>The same two, with enums by name. They allow hashed collections: one process writes an entity's bytes for all replicas.</summary>
-    internal static (JsonSerializerOptions Strict, JsonSerializerOptions Lenient) ForEntities { get; } = (
+    public static (JsonSerializerOptions Strict, JsonSerializerOptions Lenient) ForEntities { get; } = (
         Seal(new JsonSerializerOptions(JsonSerializerOptions.Strict) { Converters = { new EnumsByName() } }, StrictDepth),
         Seal(new JsonSerializerOptions { Converters = { new EnumsByName() } }, LenientDepth));
 
-    internal static bool AllowsHashOrder(JsonSerializerOptions options) => options == ForEntities.Strict || options == ForEntities.Lenient;
-
-    /// <summary>As <see cref="RequireOrdered(Type, JsonSerializerOptions)"/> for a state, once per type.</summary>
-    public static void RequireOrdered<T>() => Checked<T>.Run();
+    public static bool AllowsHashOrder(JsonSerializerOptions options) => options == ForEntities.Strict || options == ForEntities.Lenient;
 
     /// <summary>Walks everything that a value of the type may hold.</summary>
     /// <exception cref="NotSupportedException">Names the first hash-ordered collection and what to use instead.</exception>
@@ -95,7 +81,7 @@ public static class JsonPayload
         }
     }
 
-    internal static bool IsHashOrdered(Type type)
+    public static bool IsHashOrdered(Type type)
     {
         for (Type? current = type; current is not null; current = current.BaseType)
         {
@@ -115,19 +101,5 @@ public static class JsonPayload
         options.TypeInfoResolver = new DefaultJsonTypeInfoResolver();
         options.MakeReadOnly();
         return options;
-    }
-
-    private static class Checked<T>
-    {
-        private static bool _done;
-
-        public static void Run()
-        {
-            if (!_done)
-            {
-                RequireOrdered(typeof(T), Lenient);
-                _done = true;
-            }
-        }
     }
 }

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>While it lasts, this thread writes plain, unchecked JSON, as release 0.1.0 did.</summary>
 internal readonly struct PlainJsonScope : IDisposable

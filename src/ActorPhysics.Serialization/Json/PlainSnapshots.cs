@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Release 0.1.0 wrote properties without a public setter into its snapshots and did not read them back. This recovers them, but only where the recovered state

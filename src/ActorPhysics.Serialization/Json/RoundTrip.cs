@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>How a value is written and checked.</summary>
 internal sealed record JsonRules(ValueRole Role)
@@ -112,6 +112,15 @@ internal static class RoundTrip
         {
             return fault;
         }
+    }
+
+    /// <summary>A check that fails has found nothing.</summary>
+    public static T? OrNull<T>(Func<T?> check)
+        where T : class
+    {
+        T? result = null;
+        _ = Attempt(() => result = check());
+        return result;
     }
 
     public static void Serialize<T>(T value, JsonSerializerOptions options, IBufferWriter<byte> output)

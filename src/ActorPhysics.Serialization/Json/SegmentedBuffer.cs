@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A buffer that grows without copying and may exceed the 2 GiB of an array.</summary>
 internal sealed class SegmentedBuffer : IBufferWriter<byte>

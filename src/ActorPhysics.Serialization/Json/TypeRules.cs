@@ -6,7 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What can be said about a type without seeing a value.</summary>
 internal static class TypeRules
@@ -77,7 +77,7 @@ internal static class TypeRules
     private static string? Problem(TypeShape shape, bool allowsHashOrder) => shape.Kind switch
     {
         ShapeKind.Converted => null,
-        _ when !allowsHashOrder && (JsonPayload.IsHashOrdered(shape.Type) || shape.Type == typeof(Hashtable)) => JsonPayload.HashOrderProblem,
+        _ when !allowsHashOrder && (PayloadOptions.IsHashOrdered(shape.Type) || shape.Type == typeof(Hashtable)) => PayloadOptions.HashOrderProblem,
         ShapeKind.Unsupported => $"which JSON cannot hold. {Remedy}",
         ShapeKind.Enumerable when !shape.Type.IsArray && !CanRead(shape) => "a collection that cannot be rebuilt. Use a list, an array or a sorted collection.",
         ShapeKind.Object when shape.Type.IsAbstract => shape.IsConstructible || HasNamedSubtypes(shape) ? null
@@ -106,34 +106,13 @@ internal static class TypeRules
     private static bool IsSimpleObject(TypeShape shape)
     {
         JsonTypeInfo info = shape.Info!;
-        return (shape.Type.IsAbstract || (shape.IsConstructible && (info.CreateObject is not null || !RuntimeFeature.IsDynamicCodeSupported || OnlyAssigns(shape))))
+        bool ChangesNothing() => info.CreateObject is not null || !RuntimeFeature.IsDynamicCodeSupported || ConstructorCode.OnlyAssigns(shape);
+        return (shape.Type.IsAbstract || (shape.IsConstructible && ChangesNothing()))
             && info is { OnDeserialized: null, PreferredPropertyObjectCreationHandling: null }
             && info.Options is { DefaultIgnoreCondition: JsonIgnoreCondition.Never, IgnoreReadOnlyProperties: false, IgnoreReadOnlyFields: false, ReferenceHandler: null }
             && info.Options.PreferredObjectCreationHandling == JsonObjectCreationHandling.Replace
             && info.PolymorphismOptions?.DerivedTypes.All(each => each.TypeDiscriminator is not null) != false
             && info.Properties.Count(shape.Restores) == shape.Fields.Length
             && shape.Fields.All(field => field is { IsRestored: true, IsAutomatic: true, Property: { ShouldSerialize: null, ObjectCreationHandling: null } });
-    }
-
-    /// <summary>Whether the constructor does nothing but store each argument in its own member, as that of a positional record does.</summary>
-    public static bool OnlyAssigns(TypeShape shape)
-    {
-        const byte This = (byte)ILOpCode.Ldarg_0;
-        var constructor = (ConstructorInfo)shape.Info!.ConstructorAttributeProvider!;
-        ReadOnlySpan<byte> code = constructor.GetMethodBody()?.GetILAsByteArray();
-        for (int position = 1; position <= constructor.GetParameters().Length; position++)
-        {
-            byte[] store = position < 4 ? [This, (byte)(This + position), (byte)ILOpCode.Stfld] : [This, (byte)ILOpCode.Ldarg_s, (byte)position, (byte)ILOpCode.Stfld];
-            FieldInfo? target = code.StartsWith(store) ? constructor.Module.ResolveField(BitConverter.ToInt32(code[store.Length..]), shape.Type.GenericTypeArguments, null) : null;
-            if (Array.Find(shape.Fields, field => field.Field == target)?.Property?.AssociatedParameter?.Position != position - 1)
-            {
-                return false;
-            }
-
-            code = code[(store.Length + sizeof(int))..];
-        }
-
-        code = code is [This, (byte)ILOpCode.Call, _, _, _, _, .. var afterBase] ? afterBase : code;
-        return code.TrimStart((byte)ILOpCode.Nop) is [(byte)ILOpCode.Ret];
     }
 }

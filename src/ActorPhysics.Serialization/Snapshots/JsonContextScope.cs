@@ -1,8 +1,6 @@
-using ActorPhysics.Wire.Machines.Json;
+namespace ActorPhysics.Serialization;
 
-namespace ActorPhysics.Actors.StateMachines.Captures;
-
-/// <summary>Passes the context that a machine was registered with to the static methods of <see cref="StateCapture"/>, on one thread.</summary>
+/// <summary>Passes the context that a machine was registered with to the static methods of <c>StateCapture</c>, on one thread.</summary>
 internal readonly struct JsonContextScope : IDisposable
 {
     [ThreadStatic]

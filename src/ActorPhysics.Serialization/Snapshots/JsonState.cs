@@ -1,18 +1,27 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using ActorPhysics.Actors.StateMachines.Inspection;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Actors.StateMachines.Captures;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A state as JSON.</summary>
-internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, CaptureScope, string?> readBack) : IStateCapture
+internal sealed class JsonState
 {
-    public static IStateCapture Of<T>(T state, ValueRole role)
+    private readonly Func<WrittenJson> _write;
+    private readonly Func<WrittenJson, CaptureScope, string?> _readBack;
+
+    private JsonState(Func<WrittenJson> write, Func<WrittenJson, CaptureScope, string?> readBack)
     {
+        _write = write;
+        _readBack = readBack;
+    }
+
+    public static void RequireOrdered<T>() => Format<T>.Of(context: null).RequireOrdered();
+
+    /// <returns>Null where states are not checked. The JSON is then in <paramref name="plain"/>.</returns>
+    public static JsonState? Of<T>(T state, bool isMutable, out byte[] plain)
+    {
+        plain = [];
         CaptureScope? scope = CaptureScope.Current;
         Format<T> format = FormatOf<T>(scope);
         if (RoundTrip.Attempt(format.RequireOrdered) is { } unsupported)
@@ -23,15 +32,18 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
 
         if (!RoundTrip.IsAvailable(format.Options))
         {
-            return StateCapture.OfBytes(JsonSerializer.SerializeToUtf8Bytes(state, format.Options));
+            plain = JsonSerializer.SerializeToUtf8Bytes(state, format.Options);
+            return null;
         }
 
         _ = scope?.Captured?.TryAdd(format.Contract.LayoutOf(typeof(T), JsonForm.Plain), true);
 
         // Written later, it would hold the changes of later commands.
-        role = role == ValueRole.ImmutableState && scope?.Machine is { } machine && MachineLayout.CommandsChange(machine, state) ? ValueRole.MutableState : role;
-        WrittenJson? now = role == ValueRole.MutableState ? Write(format, state, role, scope) : null;
-        return new JsonCapture(() => now ?? Write(format, state, role, scope ?? CaptureScope.Current), (written, reader) => LossIn(format, written, role, reader));
+        isMutable = isMutable || (scope?.Machine is { } machine && MachineLayout.CommandsChange(machine, state));
+        ValueRole role = isMutable ? ValueRole.MutableState : ValueRole.ImmutableState;
+        WrittenJson? now = isMutable ? Write(format, state, role, scope) : null;
+        return new JsonState(
+            () => now ?? Write(format, state, role, scope ?? CaptureScope.Current), (written, reader) => LossIn(format, written, role, reader));
     }
 
     public static T? Read<T>(Stream snapshot)
@@ -92,9 +104,9 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
 
     public void WriteTo(Stream output)
     {
-        WrittenJson written = write();
+        WrittenJson written = _write();
         CaptureScope.Current?.Fingerprints.Add(written.Fingerprint);
-        CaptureScope.Current?.ReadBacks.Add(scope => readBack(written, scope));
+        CaptureScope.Current?.ReadBacks.Add(scope => _readBack(written, scope));
         foreach (ReadOnlyMemory<byte> segment in written.Bytes)
         {
             output.Write(segment.Span);
@@ -102,11 +114,7 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
     }
 
     /// <summary>The document, for a reader that does not store it.</summary>
-    public ReadOnlySequence<byte> Bytes() => write().Bytes;
-
-    public void Dispose()
-    {
-    }
+    public ReadOnlySequence<byte> Bytes() => _write().Bytes;
 
     private static string? LossIn<T>(Format<T> format, WrittenJson written, ValueRole role, CaptureScope scope)
     {
@@ -161,7 +169,7 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
         private bool _isOrdered;
 
         public string? ContextProblem { get; } = context?.ProblemOf(typeof(T));
-        public JsonSerializerOptions Options { get; } = context?.Lenient ?? JsonPayload.Lenient;
+        public JsonSerializerOptions Options { get; } = context?.Lenient ?? PayloadOptions.Lenient;
         public JsonContract Contract => JsonContract.Of(Options);
 
         // A state may be read into a dictionary although it cannot be captured from one.
@@ -175,7 +183,7 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
         {
             if (!_isOrdered)
             {
-                JsonPayload.RequireOrdered(typeof(T), Options);
+                PayloadOptions.RequireOrdered(typeof(T), Options);
                 _isOrdered = true;
             }
         }

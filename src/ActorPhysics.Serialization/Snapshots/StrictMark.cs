@@ -1,9 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Actors.StateMachines.Captures;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Says that a snapshot must be read whole, and which of its members were computed properties. It follows the bytes of the configuration, which releases

@@ -1,12 +1,10 @@
 using System.Buffers;
 using System.IO.Hashing;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Actors.StateMachines.Captures;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Collects what a machine's Restore or Absorb did not read of its JSON, and decides whether that is a loss. See docs/evolving-a-machine.md.</summary>
-internal sealed class UnreadMembers(StateMachineDefinition definition)
+internal sealed class UnreadMembers(string machineName, IEnumerable<string> droppedMembers)
 {
     private const int MostNamed = 5;
 
@@ -49,10 +47,10 @@ internal sealed class UnreadMembers(StateMachineDefinition definition)
     }
 
     /// <summary>The members whose values are lost, with the remedies; null if there are none.</summary>
-    /// <param name="restored">Null unless the machine holds just what was read.</param>
-    public string? Loss(StrictMark mark, IReplicatedStateMachine? restored)
+    /// <param name="captureAgain">Writes the restored machine. Null unless that holds just what was read.</param>
+    public string? Loss(StrictMark mark, Action<Stream>? captureAgain)
     {
-        Lazy<ReadOnlySequence<byte>> again = new(() => CaptureOf(restored));
+        Lazy<ReadOnlySequence<byte>> again = new(() => CaptureOf(captureAgain));
         List<UnreadMember> lost = [];
         foreach (Reading reading in _readings)
         {
@@ -62,10 +60,10 @@ internal sealed class UnreadMembers(StateMachineDefinition definition)
         }
 
         ILookup<bool, UnreadMember> byPermission = lost.DistinctBy(member => member.Path, StringComparer.Ordinal)
-            .ToLookup(member => definition.DroppedMembers.Contains(member.Path, StringComparer.Ordinal));
+            .ToLookup(member => droppedMembers.Contains(member.Path, StringComparer.Ordinal));
         Dropped = byPermission[true].Any() ? string.Join(", ", byPermission[true].Select(member => $"'{member.Path}'")) : null;
         UnreadMember[] refused = [.. byPermission[false]];
-        return refused.Length == 0 ? null : string.Join(' ', refused.Take(MostNamed).Select(member => Describe(member, definition.Name)))
+        return refused.Length == 0 ? null : string.Join(' ', refused.Take(MostNamed).Select(member => Describe(member, machineName)))
             + (refused.Length > MostNamed ? $" The same goes for {string.Join(", ", refused.Skip(MostNamed).Select(member => $"'{member.Path}'"))}." : "");
     }
 
@@ -74,15 +72,10 @@ internal sealed class UnreadMembers(StateMachineDefinition definition)
         path.StartsWith(member.Path, StringComparison.Ordinal) && (path.Length == member.Path.Length || path[member.Path.Length] is '.' or '[')));
 
     /// <summary>Capture may write more than Restore reads, such as a total. What it writes again with the same value is not lost.</summary>
-    private ReadOnlySequence<byte> CaptureOf(IReplicatedStateMachine? restored)
+    private static ReadOnlySequence<byte> CaptureOf(Action<Stream>? captureAgain)
     {
         using var bytes = new MemoryStream();
-        return restored is not null && RoundTrip.Attempt(() =>
-        {
-            using CaptureScope scope = definition.Verifier.Enter();
-            using IStateCapture capture = restored.Capture();
-            capture.WriteTo(bytes);
-        }) is null ? new(bytes.ToArray()) : default;
+        return captureAgain is not null && RoundTrip.Attempt(() => captureAgain(bytes)) is null ? new(bytes.ToArray()) : default;
     }
 
     private static IReadOnlyList<UnreadMember> UnreadIn(ReadOnlySequence<byte> document, Layout layout)

@@ -1,9 +1,8 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Puts back the members that a request's <see cref="DefaultsNote"/> holds. A prefix lets a build skip those that it lacks.</summary>
 internal sealed class DefaultsWalk(ReadOnlySequence<byte> document) : MemberWalk(document)

@@ -1,7 +1,4 @@
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
-
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Where the writing or reading of one document is. After an exception it still names the member at fault.</summary>
 internal abstract class DocumentPosition(JsonRole role)

@@ -1,38 +1,32 @@
 using System.Text.Json;
-using ActorPhysics.Entities.Storage;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Runtime;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Turns the JSON of a repair into this build's stored form, and refuses it if that would not say the same.</summary>
-internal sealed class GivenState(EntityType type, string id, Repair repair)
+internal sealed class GivenState(StoredCodec codec, int? form)
 {
     public static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = 1000, AllowDuplicateProperties = false };
 
     /// <summary>Each line of an export has a form.</summary>
-    private bool IsByHand => !repair.HasForm;
+    private bool IsByHand => form is null;
 
+    /// <summary>The JSON with the trailer under which it is read.</summary>
     /// <param name="before">The entity's present state.</param>
-    /// <exception cref="RefusedException">The state would not be stored as it is given.</exception>
-    /// <exception cref="EntityException">This build cannot read or store the state.</exception>
-    public ByteString ToStored(ByteString json, ByteString before)
-    {
-        var given = ByteString.CopyFrom([.. json.Span, .. TrailerOf(json, before).ToBytes()]);
-        if (repair.Converts && !IsByHand)
-        {
-            return type.Rewrite(id, given, mayKeepNested: false);
-        }
+    public ByteString WithTrailer(ByteString json, ByteString before) => ByteString.CopyFrom([.. json.Span, .. TrailerOf(json, before).ToBytes()]);
 
-        ByteString stored = type.StateCodec.Encode(type.StateCodec.Decode(given.Span, out ReadContext reading, IsByHand));
-        string? problem = reading.Unknown is [var unknown, ..] ? UnknownMember(unknown)
-            : repair.Converts ? null
-            : reading.WasMigrated ? LacksVersion()
-            : FindChange(Parse(given), Parse(stored));
-        return problem is null ? type.WithStamp(stored) : throw new RefusedException(problem);
+    /// <param name="converts">Whether the operator accepts that the state is stored otherwise than it is given.</param>
+    /// <returns>Why the state is refused; null if it is not.</returns>
+    public string? TryStore(ByteString given, bool converts, out ByteString stored)
+    {
+        stored = codec.Encode(codec.Decode(given.Span, out ReadContext reading, IsByHand));
+        return reading switch
+        {
+            { Unknown: [var unknown, ..] } => UnknownMember(unknown),
+            _ when converts => null,
+            { WasMigrated: true } => LacksVersion(),
+            _ => FindChange(Parse(given), Parse(stored)),
+        };
     }
 
     private static JsonElement Parse(ByteString json) => JsonElement.Parse(json.Span, JsonOptions);
@@ -83,7 +77,7 @@ internal sealed class GivenState(EntityType type, string id, Repair repair)
     private JsonTrailer TrailerOf(ByteString json, ByteString before)
     {
         JsonTrailer present = JsonTrailer.Of(StateStamp.Remove(before.Span));
-        return !IsByHand ? JsonTrailer.OfNumber(repair.Form)
+        return form is { } number ? JsonTrailer.OfNumber(number)
             : json.Span.IndexOf("\"$comparer\""u8) >= 0 ? present with { Form = JsonForm.Fields }
             : present;
     }
@@ -91,7 +85,7 @@ internal sealed class GivenState(EntityType type, string id, Repair repair)
     private string? FindChange(JsonElement given, JsonElement stored)
     {
         string? change = FindDifference(given, stored, "state")
-            ?? (IsByHand ? FindNull(given, Parse(type.StateCodec.Write(Activator.CreateInstance(type.State)).Json), "state") : null);
+            ?? (IsByHand ? FindNull(given, Parse(codec.Write(Activator.CreateInstance(codec.Type)).Json), "state") : null);
         return change is null ? null : $"{change}. Correct it, or accept that with --convert.";
     }
 
@@ -100,7 +94,7 @@ internal sealed class GivenState(EntityType type, string id, Repair repair)
 
     private string LacksVersion()
     {
-        int latest = MigrationSteps.Of(type.State).Latest;
+        int latest = MigrationSteps.Of(codec.Type).Latest;
         string remedy = latest > 0 ? $"add \"$version\":{latest}, and likewise to" : "add \"$version\" with its last step to";
         return $"Migration steps would run on this state. If it is in today's form, {remedy} each nested object that has steps. "
             + "Pass --convert only if it is in the form from before those steps.";

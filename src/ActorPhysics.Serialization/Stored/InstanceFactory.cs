@@ -1,8 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Creates the instance whose fields are then set. It runs a constructor where it can, for the initial values of absent members.</summary>
 internal sealed class InstanceFactory
@@ -19,7 +18,7 @@ internal sealed class InstanceFactory
         _declaration = constructor;
         _constructor = constructor is null ? null : ConstructorInvoker.Create(constructor);
         Parameters = [.. constructor?.GetParameters().Select(each => (PropertyOf(each), DefaultOf(each))) ?? []];
-        MayChangeArguments = Parameters.Length > 0 && !(type.Shape.IsConstructible && TypeRules.OnlyAssigns(type.Shape));
+        MayChangeArguments = Parameters.Length > 0 && !(type.Shape.IsConstructible && ConstructorCode.OnlyAssigns(type.Shape));
         _subscribes = OwnCode.Subscribes(constructor);
         UsesMembers = constructor is not null && type.Properties.Any(each => each.Field?.Field.FieldType.IsValueType == false)
             && (_subscribes || ConstructorCode.UsesMembers(type.Shape.Type));
@@ -85,7 +84,7 @@ internal sealed class InstanceFactory
             object?[] arguments = [.. constructor.GetParameters().Select(each => each.ParameterType == typeof(string) ? "a" : null)];
             Exception? fault = RoundTrip.Attempt(() => constructor.Invoke(scratch, arguments));
             object? initial = field.GetValue(scratch);
-            bool wasReached = fault is null || !Equals(initial, StoredProperty.DefaultOf(field.FieldType));
+            bool wasReached = fault is null || !Equals(initial, TypeShape.DefaultOf(field.FieldType));
             field.SetValue(instance, wasReached ? initial : throw new MismatchException(
                 $"It lacks '{field.Name.Split('>')[0].TrimStart('<')}', and {_type.Name} needs a parameterless constructor for its initial value."));
         }

@@ -1,18 +1,14 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using ActorPhysics.Entities.Storage;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Types;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A stored state that may be changed and stored again. Members that this build does not know are kept.</summary>
 internal readonly struct LoadedState
 {
-    private readonly EntityType _type;
-    private readonly string _id;
+    private readonly StoredCodec _codec;
     private readonly ByteString _stored;
 
     // Null for an entity that does not exist.
@@ -23,61 +19,40 @@ internal readonly struct LoadedState
 
     /// <param name="stored">Empty for an entity that does not exist.</param>
     /// <param name="tryWrite">May know a quicker way to the JSON of the decoded state.</param>
-    /// <exception cref="EntityException">The state cannot be read without a loss.</exception>
-    public LoadedState(EntityType type, string id, ByteString stored, Func<object, ByteString?>? tryWrite = null)
+    /// <exception cref="Exception">The state cannot be read without a loss.</exception>
+    public LoadedState(StoredCodec codec, ByteString stored, Func<object, ByteString?>? tryWrite = null)
     {
-        _type = type;
-        _id = id;
+        _codec = codec;
         _stored = stored;
         _asLoaded = ByteString.Empty;
-        try
-        {
-            Value = Load(out _reading);
-            _asLoaded = tryWrite?.Invoke(Value) ?? Write(Value).Json;
-        }
-        catch (EntityException fault)
-        {
-            throw type.About(id, fault);
-        }
+        Value = Load(out _reading);
+        _asLoaded = tryWrite?.Invoke(Value) ?? Write(Value).Json;
     }
 
     public object Value { get; } = null!;
+
+    /// <summary>Null unless a nested object has an unknown member. The member around it can then be read but not changed.</summary>
+    public Exception? ObstacleToChange => Nested is { } nested ? WouldDrop(nested) : null;
 
     private UnknownMember[] Unknown => _reading?.Unknown ?? [];
 
     private UnknownMember? Nested => Array.Find(Unknown, each => each.Holder is not null);
 
-    /// <summary>Returns what to store, or null if the state has not changed.</summary>
+    /// <summary>Returns the JSON to store, or null if the state has not changed.</summary>
     /// <param name="evenIfUnchanged">For a new entity that has only set a timer, and for the sweep.</param>
-    /// <exception cref="EntityException">The state cannot be stored.</exception>
+    /// <exception cref="Exception">The state cannot be stored.</exception>
     public ByteString? Save(object state, bool evenIfUnchanged)
     {
-        try
-        {
-            StoredDocument document = Write(state);
-            bool isUnchanged = !evenIfUnchanged && document.Json == _asLoaded && LoadsAlikeAgain();
+        StoredDocument document = Write(state);
+        bool isUnchanged = !evenIfUnchanged && document.Json == _asLoaded && LoadsAlikeAgain();
 
-            // This also finds a change that the JSON does not show.
-            ByteString json = _type.StateCodec.Finish(document, Math.Max(_asLoaded.Length, EntityRequests.MaxValueBytes));
-            return isUnchanged ? null : _type.WithStamp(WithUnknownMembers(json));
-        }
-        catch (EntityException fault)
-        {
-            throw _type.About(_id, fault);
-        }
+        // This also finds a change that the JSON does not show.
+        ByteString json = _codec.Finish(document, Math.Max(_asLoaded.Length, StoredCodec.MaxValueBytes));
+        return isUnchanged ? null : WithUnknownMembers(json);
     }
 
-    /// <exception cref="EntityException">A nested object has an unknown member, so the member around it can be read but not changed.</exception>
-    public void RequireChangeable()
-    {
-        if (Nested is { } nested)
-        {
-            throw _type.About(_id, WouldDrop(nested));
-        }
-    }
-
-    private static EntityException WouldDrop(UnknownMember member) => new(
-        EntityFailure.IncompatibleState,
+    private Exception WouldDrop(UnknownMember member) => _codec.Fail(
+        CodecFailure.NotReadable,
         $"A change would drop the stored member '{member.Path}', which this build does not know. "
         + $"Finish the deployment, or put [RemovedMember(\"{member.Name}\")] on {member.Owner}.");
 
@@ -93,11 +68,11 @@ internal readonly struct LoadedState
     private object Load(out ReadContext? reading)
     {
         reading = null;
-        return _stored.IsEmpty ? Activator.CreateInstance(_type.State)! : _type.StateCodec.Decode(_stored.Span, out reading)!;
+        return _stored.IsEmpty ? Activator.CreateInstance(_codec.Type)! : _codec.Decode(_stored.Span, out reading, isByHand: false)!;
     }
 
     /// <summary>The sorted collections among the unknown members may rely on the stored trailer.</summary>
-    private StoredDocument Write(object state) => _type.StateCodec.Write(state, Unknown is [] ? 0 : _reading!.Trailer.StringOrder);
+    private StoredDocument Write(object state) => _codec.Write(state, Unknown is [] ? 0 : _reading!.Trailer.StringOrder);
 
     /// <summary>An initial value such as <c>Guid.NewGuid()</c> must be stored once a handler has seen it.</summary>
     private bool LoadsAlikeAgain() => StateStamp.Remove(_stored.Span).SequenceEqual(_asLoaded.Span) || Write(Load(out _)).Json == _asLoaded;
@@ -110,7 +85,7 @@ internal readonly struct LoadedState
         }
 
         var after = JsonElement.Parse(changed.Span);
-        if (_type.StateCodec.Root is not StoredObject)
+        if (_codec.Root is not StoredObject)
         {
             throw WouldDrop(Unknown[0]);
         }
@@ -146,7 +121,7 @@ internal readonly struct LoadedState
 
         // A member that is kept for the sake of what is inside it must mean the same under the new trailer.
         bool hasNewForm = JsonTrailer.Of(output.WrittenSpan) != _reading.Trailer;
-        if (hasNewForm && Nested is { } nested && Write(_type.StateCodec.Decode(output.WrittenSpan)!).Json != changed)
+        if (hasNewForm && Nested is { } nested && Write(_codec.Decode(output.WrittenSpan)!).Json != changed)
         {
             throw WouldDrop(nested);
         }

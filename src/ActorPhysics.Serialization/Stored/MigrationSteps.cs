@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Entities;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>The methods of a type, its base classes and its interfaces that have <see cref="MigrationStepAttribute"/>.</summary>
 internal sealed class MigrationSteps

@@ -2,10 +2,8 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Collects the values of one stored object, and makes its instance. The constructor and the setters run first, because they may prepare what is not

@@ -2,9 +2,8 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Entities.Types;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Finds the property for each member of one stored object. <see cref="ObjectBuilder"/> makes the instance.</summary>
 /// <param name="discriminator">The member that has named the subtype; null if the type has no subtypes.</param>

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// A tab after the last top-level member that the writer of a state knew. What follows it was kept from an earlier writer, and may be stale.
@@ -12,10 +12,10 @@ internal static class OwnMembersMark
     public const byte Tab = (byte)'\t';
 
     /// <summary>Marks all members of a finished object as the writer's own.</summary>
-    public static void Append(ArrayBufferWriter<byte> json)
+    public static void Append(ScratchBuffer json)
     {
         byte[] open = json.WrittenSpan[..^1].ToArray();
-        json.ResetWrittenCount();
+        json.Clear();
         json.Write(open);
         json.Write([Tab, (byte)'}']);
     }

@@ -1,7 +1,6 @@
 using System.Reflection;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>An object that its owner's constructor has made, and the one that it made for another instance, if that is known.</summary>
 internal sealed record OwnedObject(object Instance, object? Twin);

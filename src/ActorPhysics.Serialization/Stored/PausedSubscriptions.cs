@@ -1,8 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Takes a constructor's subscribers off the objects that are being filled, because loading is no change that they should hear of.</summary>
 internal sealed class PausedSubscriptions

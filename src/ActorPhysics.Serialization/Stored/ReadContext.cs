@@ -1,8 +1,6 @@
 using System.Text.Json;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A member that a document holds and this build does not know.</summary>
 /// <param name="Owner">The name of the type that lacks it.</param>

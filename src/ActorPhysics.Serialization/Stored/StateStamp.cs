@@ -1,6 +1,4 @@
-using ActorPhysics.Wire.Machines.Json;
-
-namespace ActorPhysics.Wire.Machines;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Says under which indexes and migration steps an entity's state was written. It is white space, so a build that does not know stamps drops it
@@ -17,6 +15,7 @@ internal static class StateStamp
     /// <summary>The version of the <c>entities</c> machine that keeps this index.</summary>
     public const int MachineVersion = 2;
 
+    private const int MaxBytes = 512;
     private const byte Delimiter = (byte)'\r';
 
     /// <summary>Empty if the state has none.</summary>
@@ -32,9 +31,11 @@ internal static class StateStamp
         return stamp;
     }
 
-    /// <param name="isMigrated">Release 0.3.0 would misread such a state, so it gets the form that this release refuses.</param>
-    public static byte[] Add(ReadOnlySpan<byte> state, ReadOnlySpan<byte> stamp, bool isMigrated)
+    /// <param name="hasSteps">Whether the state's type has migration steps.</param>
+    public static byte[] Add(ReadOnlySpan<byte> state, ReadOnlySpan<byte> stamp, bool hasSteps)
     {
+        // Release 0.3.0 would misread a migrated state, so it gets the form that this release refuses.
+        bool isMigrated = hasSteps && MigrationSteps.MayBeIn(state);
         JsonTrailer trailer = isMigrated ? JsonTrailer.Of(state) with { Form = JsonForm.Refused } : JsonTrailer.Of(state);
         byte[] bits = new byte[8 * stamp.Length];
         for (int i = 0; i < bits.Length; i++)
@@ -72,6 +73,6 @@ internal static class StateStamp
 
         int start = before.LastIndexOfAnyExcept(" \t"u8) + 1;
         ReadOnlySpan<byte> bits = before[start..];
-        return start > 0 && before[start - 1] == Delimiter && bits.Length % 8 == 0 && bits.Length <= 8 * EntityRequests.MaxNameBytes ? bits : [];
+        return start > 0 && before[start - 1] == Delimiter && bits.Length % 8 == 0 && bits.Length <= 8 * MaxBytes ? bits : [];
     }
 }

@@ -1,9 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using ActorPhysics.Wire.Machines;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A stored object as one migration step sees it: with members that had their default, and without wrappers of collections.</summary>
 internal sealed class StepDocument
@@ -49,7 +48,7 @@ internal sealed class StepDocument
             }
         }
 
-        return JsonSerializer.SerializeToElement(Json, JsonPayload.ForEntities.Lenient);
+        return JsonSerializer.SerializeToElement(Json, PayloadOptions.ForEntities.Lenient);
     }
 
     private static JsonNode[] ChildrenOf(JsonNode node) =>

@@ -3,9 +3,8 @@ using System.Runtime.ExceptionServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A value that a converter of the user's writes and reads.</summary>
 internal sealed class StoredByConverter : StoredType

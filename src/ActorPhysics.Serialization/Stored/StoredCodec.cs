@@ -1,13 +1,8 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using ActorPhysics.Entities.Graphs;
-using ActorPhysics.Entities.Storage;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Types;
+namespace ActorPhysics.Serialization;
 
 internal enum JsonRole
 {
@@ -17,20 +12,33 @@ internal enum JsonRole
     State,
 }
 
-/// <summary>Turns a state, message or reply into its stored form, and back. Thread-safe. See docs/design/stored-form.md.</summary>
-internal sealed class ValueCodec
+internal enum CodecFailure
 {
-    private static readonly ConcurrentDictionary<(Type, JsonRole), ValueCodec> Known = new();
+    TooLarge,
+    NotWritable,
+    NotReadable,
+}
+
+/// <summary>Ends the writing of a value, where leaving a member out is no remedy.</summary>
+internal sealed class CodecException(CodecFailure failure, string message) : Exception(message)
+{
+    public CodecFailure Failure => failure;
+}
+
+/// <summary>Turns a state, message or reply into its stored form, and back. Thread-safe. See docs/design/stored-form.md.</summary>
+internal abstract class StoredCodec
+{
+    public const int MaxValueBytes = 256 * 1024;
 
     private readonly Lazy<StateGraph?> _graph;
 
-    private ValueCodec(Type type, JsonRole role)
+    protected StoredCodec(Type type, JsonRole role)
     {
         _graph = new(() => StateGraph.For(this));
         Type = type;
         Role = role;
         Types = role == JsonRole.Request ? StoredTypes.Strict : StoredTypes.Lenient;
-        JsonPayload.RequireOrdered(type, Types.Options);
+        PayloadOptions.RequireOrdered(type, Types.Options);
         Layout = Types.Contract.LayoutOf(type, JsonForm.Fields);
     }
 
@@ -43,6 +51,10 @@ internal sealed class ValueCodec
     /// <summary>Of a state; null unless it is only data.</summary>
     public StateGraph? Graph => _graph.Value;
 
+    /// <summary>The last migration step of each type in it that has any, in ascending order.</summary>
+    public int[] LatestSteps =>
+        field ??= [.. Layout.Reach.Select(each => MigrationSteps.Of(each.Shape.Type).Latest).Where(latest => latest > 0).Order()];
+
     /// <summary>The member that cannot round-trip, with the remedy; null if there is none.</summary>
     /// <exception cref="NotSupportedException">A migration step is declared wrongly.</exception>
     public string? Problem => Types.Contract.ProblemOf(Type) ?? Types.Contract.UntypedMemberOf(Type) ?? Layout.Reach
@@ -52,24 +64,24 @@ internal sealed class ValueCodec
 
     private string Subject => $"The {Role.ToString().ToLowerInvariant()} {TypeShape.NameOf(Type)}";
 
-    /// <exception cref="NotSupportedException">The type cannot be JSON.</exception>
-    public static ValueCodec Of(Type type, JsonRole role) => Known.GetOrAdd((type, role), static key => new ValueCodec(key.Item1, key.Item2));
+    /// <summary>The exception that all methods throw for a value or document that they refuse.</summary>
+    public abstract Exception Fail(CodecFailure failure, string message, Exception? cause = null);
 
-    /// <exception cref="EntityException">The value is too large, or would not come back as it is.</exception>
-    public ByteString Encode(object? value, int maxBytes = EntityRequests.MaxValueBytes) => Finish(Write(value), maxBytes);
+    /// <exception cref="Exception">The value is too large, or would not come back as it is.</exception>
+    public ByteString Encode(object? value, int maxBytes = MaxValueBytes) => Finish(Write(value), maxBytes);
 
     /// <summary>Equal requests have equal bytes, in every process.</summary>
     public ByteString EncodeCanonically(object request) => WithoutDefaults(Write(request, isCanonical: true).Json);
 
     /// <summary>Writes a value to compare it. Only <see cref="Finish"/> makes it fit to be stored.</summary>
-    /// <exception cref="EntityException">The value cannot be written.</exception>
+    /// <exception cref="Exception">The value cannot be written.</exception>
     public StoredDocument Write(object? value, int stringOrder = 0, bool isCanonical = false)
     {
         try
         {
             return new StoredDocument(this, value, stringOrder, isCanonical);
         }
-        catch (NotSupportedException fault)
+        catch (Exception fault) when (fault is NotSupportedException or CodecException)
         {
             throw NotWritable(fault);
         }
@@ -83,19 +95,27 @@ internal sealed class ValueCodec
             ByteString json = WithoutDefaults(document.Verify());
             return json.Length <= maxBytes
                 ? json
-                : throw new EntityException(EntityFailure.TooLarge, $"{Subject} has {json.Length} bytes of JSON, and the limit is {maxBytes}.");
+                : throw Fail(CodecFailure.TooLarge, $"{Subject} has {json.Length} bytes of JSON, and the limit is {maxBytes}.");
         }
-        catch (NotSupportedException fault)
+        catch (Exception fault) when (fault is NotSupportedException or CodecException)
         {
             throw NotWritable(fault);
         }
     }
 
-    /// <exception cref="EntityException">The bytes are no value of this build's type.</exception>
-    public object? Decode(ReadOnlySpan<byte> json) => Decode(json, out _);
+    /// <exception cref="Exception">The bytes are no value of this build's type.</exception>
+    public object? Decode(ReadOnlySpan<byte> json) => Decode(json, out _, isByHand: false);
+
+    /// <param name="unknown">The first stored member that this build does not know.</param>
+    public object? Decode(ReadOnlySpan<byte> json, out UnknownMember? unknown)
+    {
+        object? value = Decode(json, out ReadContext context, isByHand: false);
+        unknown = context.Unknown.FirstOrDefault();
+        return value;
+    }
 
     /// <inheritdoc cref="Decode(ReadOnlySpan{byte})"/>
-    public object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand = false)
+    public object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand)
     {
         context = new ReadContext(Role, JsonTrailer.Of(json)) { OwnMembersEnd = OwnMembersMark.Find(json), IsByHand = isByHand };
         try
@@ -108,8 +128,7 @@ internal sealed class ValueCodec
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             string member = fault is MismatchException || context.Depth == 0 ? "" : $"The member '{context.Path}' has a wrong value. ";
-            EntityFailure failure = Role == JsonRole.Request ? EntityFailure.UnknownRequest : EntityFailure.IncompatibleState;
-            throw new EntityException(failure, $"{Subject} cannot be read by this build. {member}{fault.Message}", fault);
+            throw Fail(CodecFailure.NotReadable, $"{Subject} cannot be read by this build. {member}{fault.Message}", fault);
         }
     }
 
@@ -127,6 +146,7 @@ internal sealed class ValueCodec
     private ByteString WithoutDefaults(ByteString json) =>
         Role == JsonRole.Request && Layout.HasOmissions ? ByteString.CopyFrom(new RequestWalk(new(json.Memory)).Run(Layout).ToArray()) : json;
 
-    private EntityException NotWritable(Exception fault) => new(
-        Role == JsonRole.Request ? EntityFailure.InvalidRequest : EntityFailure.NotStorable, $"{Subject} cannot be written: {fault.Message}", fault);
+    private Exception NotWritable(Exception fault) => fault is CodecException refusal
+        ? Fail(refusal.Failure, refusal.Message)
+        : Fail(CodecFailure.NotWritable, $"{Subject} cannot be written: {fault.Message}", fault);
 }

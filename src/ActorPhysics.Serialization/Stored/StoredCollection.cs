@@ -1,11 +1,8 @@
 using System.Collections;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>One of the base library's collections, in the notation of <see cref="CollectionConverter{TCollection,TKey}"/>.</summary>
 internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) : StoredType
@@ -18,7 +15,7 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
         kind.ValueType is not null && kind.Type.IsAssignableTo(typeof(IEnumerable)) && CanBeName(kind.KeyType, types.Contract);
 
     // Through a read-only list only the items show. Through these interfaces a set or a map keeps its own rules.
-    private readonly bool _keepsClass = kind.Type.IsInterface && (kind.Type.Name == "ICollection`1" || JsonPayload.IsHashOrdered(kind.Type));
+    private readonly bool _keepsClass = kind.Type.IsInterface && (kind.Type.Name == "ICollection`1" || PayloadOptions.IsHashOrdered(kind.Type));
 
     private readonly bool _isChangeableInterface = kind.Type.Name is "ICollection`1" or "IList`1";
 
@@ -89,7 +86,7 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
             writer.WritePropertyName("$values");
         }
 
-        bool isSorted = context.IsCanonical && JsonPayload.IsHashOrdered(value.GetType());
+        bool isSorted = context.IsCanonical && PayloadOptions.IsHashOrdered(value.GetType());
         context.Enter(member: null);
         entries = isSorted ? entries.OrderBy(entry => Keys.TextOf(entry.Key, context), StringComparer.Ordinal).ToList() : entries;
         WriteEntries(writer, entries, context);
@@ -101,7 +98,7 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
     }
 
     public override object? Read(ref Utf8JsonReader reader, ReadContext context) => reader.TokenType == JsonTokenType.Null
-        ? StoredProperty.DefaultOf(kind.Type)
+        ? TypeShape.DefaultOf(kind.Type)
         : ReadItems(ref reader, context).Build(initial: null, context);
 
     public CollectionItems ReadItems(ref Utf8JsonReader reader, ReadContext context)
@@ -134,7 +131,7 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
     private static bool HasOwnRules(Type collection) =>
         !TypeShape.IsBaseLibrary(collection) && collection.GetMember("InsertItem", TypeShape.Declared).Length > 0;
 
-    private static bool IsWrapper(Utf8JsonReader ahead) => ahead.TokenType == JsonTokenType.StartObject
+    public static bool IsWrapper(Utf8JsonReader ahead) => ahead.TokenType == JsonTokenType.StartObject
         && ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName && ahead.ValueTextEquals(ComparerName);
 
     private object Inner(object collection) => _keepsClass ? CollectionKind.BehindWrappers(collection) : collection;

@@ -1,10 +1,8 @@
 using System.Buffers;
 using System.Text.Json;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// A value as it was written. A member without a setter may hold what cannot be stored, such as a reference to its parent. It is left out, and
@@ -12,13 +10,9 @@ namespace ActorPhysics.Entities.Storage;
 /// </summary>
 internal sealed class StoredDocument
 {
-    private const int LongestKeptScratchBytes = 512 * 1024;
     private const string MaskedRemedy = "Its setter does not restore what its getter shows. Declare a private field in place of the keyword 'field'.";
 
-    [ThreadStatic]
-    private static ArrayBufferWriter<byte>? _scratch;
-
-    private readonly ValueCodec _codec;
+    private readonly StoredCodec _codec;
     private readonly object? _value;
     private readonly int _stringOrder;
     private readonly bool _isCanonical;
@@ -29,7 +23,7 @@ internal sealed class StoredDocument
     private NotSupportedException? _firstProblem;
 
     /// <exception cref="NotSupportedException">The value cannot be written.</exception>
-    public StoredDocument(ValueCodec codec, object? value, int stringOrder = 0, bool isCanonical = false)
+    public StoredDocument(StoredCodec codec, object? value, int stringOrder = 0, bool isCanonical = false)
     {
         _codec = codec;
         _value = value;
@@ -66,7 +60,7 @@ internal sealed class StoredDocument
     private static NotSupportedException Problem(string member, Exception fault) =>
         new($"{member} does not come back as it was. {fault.Message}", fault);
 
-    private static bool IsAboutValue(Exception fault) => fault is not (OutOfMemoryException or EntityException);
+    private static bool IsAboutValue(Exception fault) => fault is not (OutOfMemoryException or CodecException);
 
     private ByteString Write()
     {
@@ -88,9 +82,7 @@ internal sealed class StoredDocument
     private ByteString WritePass(Dictionary<object, int>? shared)
     {
         _pass = new WriteContext(_codec.Role, shared) { StringOrder = _stringOrder, IsCanonical = _isCanonical, Omitted = _omitted };
-        ArrayBufferWriter<byte> json = _scratch ?? new();
-        _scratch = null;
-        json.ResetWrittenCount();
+        using var json = ScratchBuffer.Rent();
         using (var writer = new Utf8JsonWriter(json, new JsonWriterOptions { MaxDepth = _codec.Types.Options.MaxDepth }))
         {
             _codec.Root.Write(writer, _value, _pass);
@@ -106,7 +98,6 @@ internal sealed class StoredDocument
             json.Write(new JsonTrailer(JsonForm.Fields, _stringOrder).ToBytes());
         }
 
-        _scratch = json.Capacity <= LongestKeptScratchBytes ? json : null;
         return ByteString.CopyFrom(json.WrittenSpan);
     }
 

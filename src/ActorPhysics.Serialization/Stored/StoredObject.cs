@@ -1,10 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A class or struct, stored as all its data. <see cref="ObjectReader"/> reads it.</summary>
 internal sealed class StoredObject : StoredType

@@ -5,12 +5,10 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Entities;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A member of a stored object: a field, a property with a backing field, or a property with a getter and a setter of its own.</summary>
 internal sealed class StoredProperty
@@ -49,7 +47,7 @@ internal sealed class StoredProperty
         SetterSubscribes = Setter is not null && OwnCode.Subscribes((member.Declaration as PropertyInfo)?.SetMethod);
         bool isPopulated = (plain?.ObjectCreationHandling ?? owner.Shape.Info.PreferredPropertyObjectCreationHandling)
             == JsonObjectCreationHandling.Populate;
-        TakesInitialComparer = hasAccessors || isPopulated || (member.IsParameter && !TypeRules.OnlyAssigns(owner.Shape));
+        TakesInitialComparer = hasAccessors || isPopulated || (member.IsParameter && !ConstructorCode.OnlyAssigns(owner.Shape));
         FormerNames = [.. member.FormerNames, .. IsSettable ? [] : NamesOnNamesake()];
     }
 
@@ -92,9 +90,6 @@ internal sealed class StoredProperty
     /// <summary>Whether two names mean one member, as <c>Cents</c>, <c>cents</c>, <c>_cents</c> and <c>m_cents</c> do.</summary>
     public static bool AreAlike(ReadOnlySpan<char> one, ReadOnlySpan<char> other) =>
         Bare(one).Equals(Bare(other), StringComparison.OrdinalIgnoreCase);
-
-    public static object? DefaultOf(Type type) =>
-        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 
     public object? ValueIn(object owner) => Field is null ? Member.Contract.Get!(owner) : Field.Field.GetValue(owner);
 

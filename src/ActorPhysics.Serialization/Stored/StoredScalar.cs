@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A single value that System.Text.Json knows, such as a number, a string, an enum or a date.</summary>
 internal sealed class StoredScalar<T>(StoredTypes types) : StoredType

@@ -2,20 +2,17 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Chooses how each type is stored. The choice never depends on a value. Thread-safe.</summary>
 internal sealed class StoredTypes(JsonSerializerOptions options)
 {
     private readonly ConcurrentDictionary<Type, StoredType> _known = new();
 
-    public static StoredTypes Strict { get; } = new(JsonPayload.ForEntities.Strict);
+    public static StoredTypes Strict { get; } = new(PayloadOptions.ForEntities.Strict);
 
-    public static StoredTypes Lenient { get; } = new(JsonPayload.ForEntities.Lenient);
+    public static StoredTypes Lenient { get; } = new(PayloadOptions.ForEntities.Lenient);
 
     public JsonSerializerOptions Options => options;
 

@@ -3,16 +3,13 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Text;
 using System.Text.Json.Serialization;
-using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Wire.Machines.Json;
-using Microsoft.Extensions.Primitives;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>The private fields of a state that are not stored although they look like data, and have no attribute that says so.</summary>
 internal sealed class UnstoredFields
 {
-    private static readonly Type[] Settings = [typeof(CultureInfo), typeof(RegionInfo), typeof(Encoding), typeof(StringValues)];
+    private static readonly Type[] Settings = [typeof(CultureInfo), typeof(RegionInfo), typeof(Encoding)];
 
     private readonly StoredObject _type;
     private readonly FieldShape[] _fields;
@@ -30,7 +27,7 @@ internal sealed class UnstoredFields
             : Array.FindAll(type.Shape.Ignored, each => IsSetting(each) || (!mayBeView && IsBehindIgnoredView(each)));
     }
 
-    /// <exception cref="EntityException">One of them would lose its value.</exception>
+    /// <exception cref="CodecException">One of them would lose its value.</exception>
     public void RequireInitial(object owner)
     {
         foreach (FieldShape field in _fields)
@@ -40,14 +37,15 @@ internal sealed class UnstoredFields
             object twin = _type.Factory.Twin;
             if (!AreAlike(field, owner, twin) && AreAlike(field, fresh, twin))
             {
-                throw new EntityException(EntityFailure.NotStorable, field.IsOptedOut
+                throw new CodecException(CodecFailure.NotWritable, field.IsOptedOut
                     ? $"{field.Label} has changed, and its property has [JsonIgnore]. Put [JsonInclude] or [JsonIgnore] on the field."
                     : $"{field.Label} has changed, and a {field.Field.FieldType.Name} is not stored. Use a string.");
             }
         }
     }
 
-    private static bool IsSetting(FieldShape field) => !field.IsOptedOut && !field.Field.IsInitOnly && Settings.Contains(field.Field.FieldType);
+    private static bool IsSetting(FieldShape field) => !field.IsOptedOut && !field.Field.IsInitOnly
+        && (Settings.Contains(field.Field.FieldType) || field.Field.FieldType.FullName == "Microsoft.Extensions.Primitives.StringValues");
 
     /// <summary>A getter that decides, assigns or calls its own class may be filling a cache.</summary>
     private static bool IsView(PropertyInfo property) => property is { SetMethod: null, GetMethod: { } getter }

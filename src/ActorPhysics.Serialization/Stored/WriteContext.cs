@@ -1,8 +1,6 @@
 using System.Text.Json;
-using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Storage;
+namespace ActorPhysics.Serialization;
 
 /// <summary>One pass that writes a document.</summary>
 /// <param name="shared">The numbers of the objects that occur more than once, as an earlier pass found them.</param>
@@ -38,7 +36,7 @@ internal sealed class WriteContext(JsonRole role, Dictionary<object, int>? share
     {
         if (writer.BytesCommitted > MaxBytes)
         {
-            throw new EntityException(EntityFailure.TooLarge, $"The value has more than {MaxBytes} bytes of JSON.");
+            throw new CodecException(CodecFailure.TooLarge, $"The value has more than {MaxBytes} bytes of JSON.");
         }
     }
 

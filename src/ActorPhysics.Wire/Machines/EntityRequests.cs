@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Unicode;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
@@ -21,7 +21,7 @@ internal static class EntityRequests
     public const int MaxNameBytes = 512;
 
     /// <summary>Of a state, a message or a reply.</summary>
-    public const int MaxValueBytes = 256 * 1024;
+    public const int MaxValueBytes = StoredCodec.MaxValueBytes;
 
     /// <summary>Of all the states that the patches of one commit give.</summary>
     public const int MaxPatchedBytes = 16 * 1024 * 1024;

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Wire.Machines;
 
@@ -33,9 +34,9 @@ public sealed record StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>(
     /// <summary>JSON for everything; commands and queries are read strictly.</summary>
     public static StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> Json => field ??= new(
         new JsonCommandCodec<TCommand>(JsonPayload.Strict),
-        new JsonCommandCodec<TResult>(JsonPayload.Lenient) { AllowsNull = true },
+        WithNull<TResult>(JsonPayload.Lenient),
         new JsonCommandCodec<TQuery>(JsonPayload.Strict),
-        new JsonCommandCodec<TAnswer>(JsonPayload.Lenient) { AllowsNull = true });
+        WithNull<TAnswer>(JsonPayload.Lenient));
 
     /// <summary>Also serves the machine's JSON captures; null for reflection.</summary>
     internal ContextResolver? Context { get; private init; }
@@ -52,13 +53,15 @@ public sealed record StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>(
         var resolver = ContextResolver.Of(context);
         return new(
             JsonCommandCodec<TCommand>.FromContext(context),
-            new JsonCommandCodec<TResult>(resolver.For<TResult>().Lenient) { AllowsNull = true },
+            WithNull<TResult>(resolver.For<TResult>().Lenient),
             JsonCommandCodec<TQuery>.FromContext(context),
-            new JsonCommandCodec<TAnswer>(resolver.For<TAnswer>().Lenient) { AllowsNull = true })
+            WithNull<TAnswer>(resolver.For<TAnswer>().Lenient))
         {
             Context = resolver,
         };
     }
 
     private static ICommandCodec<T> ForRequests<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.ForRequests() ?? codec;
+
+    private static JsonCommandCodec<T> WithNull<T>(JsonSerializerOptions options) => new(new JsonCodec<T>(options) { AllowsNull = true });
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using ActorPhysics.Entities.Graphs;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Tests.Graphs;
@@ -58,9 +58,9 @@ public sealed class StateGraphTests
             for (int step = 0; step < 30; step++)
             {
                 (Action<Shop, Random> edit, int draws) = (Edits[random.Next(Edits.Length)], random.Next());
-                var reference = new LoadedState(type, "id", stored.Bytes);
+                var reference = type.Load("id", stored.Bytes);
                 edit((Shop)reference.Value, new Random(draws));
-                ByteString? expected = reference.Save(reference.Value, evenIfUnchanged: false);
+                ByteString? expected = type.Save("id", reference, reference.Value, evenIfUnchanged: false);
 
                 // A handler that throws, or whose commit is lost.
                 Edits[random.Next(Edits.Length)]((Shop)new WorkingState(type, "id", stored).Value, random);

@@ -3,10 +3,8 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.StateMachines.Handoffs;
-using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Core;
-using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.StateMachines.Captures;
 
@@ -15,12 +13,9 @@ internal sealed class SnapshotVerifier
 {
     public const string LeftUnread = "Restore leaves a part of the snapshot unread.";
 
-    private const string Remedy = "Restore must bring back all that Capture writes. If it does, JSON loses this member. " + TypeRules.Remedy;
-
     private readonly string _name;
     private readonly Func<IReplicatedStateMachine> _create;
-    private readonly ComparerHints _hints = new();
-    private readonly ConcurrentDictionary<Layout, bool> _captured = new();
+    private readonly CapturedTypes _types = new();
     private readonly bool _triesRestore;
     private IReplicatedStateMachine? _unused;
     private Lazy<FieldSample?> _initialFields;
@@ -30,10 +25,10 @@ internal sealed class SnapshotVerifier
     {
         (_name, _create, Obstacle) = (name, create, obstacle);
         _triesRestore = triesInitialState && obstacle is null;
-        _initialFields = new(() => MachineLayout.Attempt(() => FieldSample.Of(create())));
+        _initialFields = new(() => RoundTrip.OrNull(() => FieldSample.Of(create())));
         if (triesInitialState)
         {
-            using var scope = new CaptureScope(_hints) { CollectsHints = true };
+            using var scope = new CaptureScope(_types) { CollectsHints = true };
             InitialFault = RoundTrip.Attempt(() =>
             {
                 IReplicatedStateMachine first = create();
@@ -41,7 +36,7 @@ internal sealed class SnapshotVerifier
                 _initialFields = new(FieldSample.Of(first));
                 using IStateCapture capture = first.Capture();
                 Written initial = Write(capture);
-                UsesJson = initial.Fingerprints.Count > 0;
+                UsesJson = initial.Scope.HasJson;
                 Restorable(initial);
             });
             Problem ??= scope.Problem;
@@ -64,17 +59,17 @@ internal sealed class SnapshotVerifier
     public bool ChecksFields { get; init; }
 
     /// <summary>For a snapshot that has been captured.</summary>
-    public StrictMark Mark => StrictMark.Of(_captured.Keys);
+    public StrictMark Mark => _types.Mark;
 
     /// <summary>With an <see cref="Obstacle"/>, the instance that showed the initial state goes to the first replica: verification costs no call of the factory.</summary>
     public IReplicatedStateMachine Create() => Interlocked.Exchange(ref _unused, null) ?? _create();
 
-    public CaptureScope Enter(bool isPart = false) => new(_hints) { IsPart = isPart, Captured = isPart ? null : _captured };
+    public CaptureScope Enter(bool isPart = false) => new(_types) { IsPart = isPart };
 
     /// <summary>A Capture that throws fails the snapshot and not the replica, so the exception is thrown when the capture is written.</summary>
     public IStateCapture Capture(IReplicatedStateMachine machine)
     {
-        using var scope = new CaptureScope(_hints) { Machine = machine, Captured = _captured };
+        using var scope = new CaptureScope(_types) { Machine = machine };
         try
         {
             return machine.Capture() ?? throw new InvalidOperationException($"Capture of state machine '{_name}' returned null.");
@@ -112,7 +107,7 @@ internal sealed class SnapshotVerifier
     public string? JsonLossIn(IReplicatedStateMachine machine) => !UsesJson ? null : RoundTrip.Attempt(() =>
     {
         using IStateCapture capture = Capture(machine);
-        if (Write(capture).Fingerprints.Exists(each => each.MayNeedFields || each.Suspect is not null))
+        if (Write(capture).Scope.HasUnusualMembers)
         {
             using IStateCapture verified = Verified(Capture(machine));
             verified.WriteTo(Stream.Null);
@@ -162,9 +157,9 @@ internal sealed class SnapshotVerifier
     private void RequireReadsBack(Written state)
     {
         using CaptureScope scope = Enter();
-        string? loss = state.ReadBacks.Select(readBack => readBack(scope)).FirstOrDefault(each => each is not null);
+        string? loss = state.Scope.ReadBackIn(scope);
         Problem ??= scope.Problem;
-        if (loss is not null || state.Fingerprints.Exists(each => each.HasStack))
+        if (loss is not null || state.Scope.HasStack)
         {
             throw new InvalidDataException(loss ?? $"Restore may reverse the state's stack, and cannot be tried because {Obstacle}. Capture a list instead.");
         }
@@ -221,16 +216,16 @@ internal sealed class SnapshotVerifier
         var bytes = new ParcelBytes();
         using var output = new ParcelOutput(bytes);
         capture.WriteTo(output);
-        return new Written(bytes, scope.Fingerprints, scope.ReadBacks, IsFullyDescribed: capture is JsonCapture && !scope.Fingerprints[0].IsPartial);
+        return new Written(bytes, scope, IsFullyDescribed: capture is JsonCapture && !scope.UsesConverters);
     }
 
     /// <param name="IsFullyDescribed">Whether the fingerprints cover all of it. Its bytes may then differ, as a computed property's do that reads the clock.</param>
-    private sealed record Written(ParcelBytes Bytes, List<Fingerprint> Fingerprints, List<Func<CaptureScope, string?>> ReadBacks, bool IsFullyDescribed)
+    private sealed record Written(ParcelBytes Bytes, CaptureScope Scope, bool IsFullyDescribed)
     {
         public FieldSample? Fields { get; init; }
 
         public string? DifferenceFrom(Written copy) =>
-            Fingerprints.Zip(copy.Fingerprints).SelectMany(pair => pair.First.LossesIn(pair.Second, Remedy)).FirstOrDefault()
+            Scope.LossIn(copy.Scope)
             ?? ((IsFullyDescribed && copy.IsFullyDescribed) || Bytes.Seal == copy.Bytes.Seal ? null
                 : "It captures other bytes after it was restored. Restore must bring back all that Capture writes, and equal states must have equal bytes.");
     }

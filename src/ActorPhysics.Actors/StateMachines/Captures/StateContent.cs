@@ -5,11 +5,10 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.Stores;
-using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Serialization;
 
-namespace ActorPhysics.Actors.StateMachines.Inspection;
+namespace ActorPhysics.Actors.StateMachines.Captures;
 
 /// <summary>A digest of a captured state.</summary>
 /// <param name="Basis">Only digests with the same basis are comparable. 0 for a built-in machine.</param>
@@ -33,14 +32,13 @@ internal sealed class StateContent
 
     private StateContent(IReplicatedStateMachine machine)
     {
-        Type type = MachineLayout.InstanceOf(machine).GetType();
-        MachineLayout? layout = MachineLayout.Of(machine);
-        _build = LibraryCalls.IsOurs(type) ? 0 : BuildOf(type);
+        Type type = IWrapper.InstanceOf(machine).GetType();
+        _build = MachineCode.BuildOf(type);
         _isCanonical = MachineTraits.Of(machine).IsCanonical;
-        _varies = layout is { CaptureVaries: true };
+        _varies = MachineCode.CaptureVaries(machine);
         _ignoredNames = new(() =>
         [
-            .. (MachineLayout.Attempt(() => NamesOutsideState(type, layout).ToArray()) ?? []).Concat(["$id", "$ref", "$comparer"])
+            .. MachineCode.NamesOutsideState(type).Concat(["$id", "$ref", "$comparer"])
                 .SelectMany(name => new[] { name, JsonNamingPolicy.CamelCase.ConvertName(name), JsonNamingPolicy.CamelCase.ConvertName(name.TrimStart('_')) })
                 .Select(name => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(name))),
         ]);
@@ -49,7 +47,8 @@ internal sealed class StateContent
     /// <summary>Changes with the assemblies of the machine and its fields; 0 for a built-in machine.</summary>
     public ulong Build => _build;
 
-    public static StateContent Of(IReplicatedStateMachine machine) => ByType.GetOrAdd(MachineLayout.InstanceOf(machine).GetType(), _ => new StateContent(machine));
+    public static StateContent Of(IReplicatedStateMachine machine) =>
+        ByType.GetOrAdd(IWrapper.InstanceOf(machine).GetType(), _ => new StateContent(machine));
 
     /// <returns>Null if equal states may be captured differently.</returns>
     public ContentDigest? DigestOf(IStateCapture capture, CancellationToken cancellation)
@@ -63,32 +62,13 @@ internal sealed class StateContent
 
         return _varies ? null : capture switch
         {
-            JsonCapture json => OfJson(json.Bytes()),
+            JsonCapture json => OfJson(json.State.Bytes()),
             StoreCapture store => OfStore(store, cancellation),
             _ => null,
         };
     }
 
     private static ulong Mix(ulong one, ulong other) => XxHash3.HashToUInt64(System.Runtime.InteropServices.MemoryMarshal.AsBytes(new ReadOnlySpan<ulong>(in one)), (long)other);
-
-    /// <summary>Another build may write the same state with other members.</summary>
-    private static ulong BuildOf(Type machine)
-    {
-        IEnumerable<Type> types = TypeShape.Lineage(machine).Concat(StateGraph.Of(machine).Fields.Select(field => field.FieldType)).SelectMany(WithArguments);
-        IEnumerable<string> modules = types.Where(type => !LibraryCalls.IsLibrary(type)).Select(type => type.Module).Distinct()
-            .Select(module => MachineLayout.Attempt(() => module.ModuleVersionId.ToString()) ?? $"{module.Assembly.FullName}");
-        return XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(string.Join(' ', modules.Order(StringComparer.Ordinal).Prepend(machine.ToString())))) | 1;
-
-        static IEnumerable<Type> WithArguments(Type type) => type.GenericTypeArguments.SelectMany(WithArguments).Prepend(type);
-    }
-
-    /// <summary>Members that are marked, that a query fills, or that are computed from the clock when they are written.</summary>
-    private static IEnumerable<string> NamesOutsideState(Type machine, MachineLayout? layout) =>
-        (RuntimeFeature.IsDynamicCodeSupported ? StateGraph.TypesIn(machine.Assembly) : []).Where(type => !machine.IsAssignableTo(type))
-            .SelectMany(type => type.GetMembers(TypeShape.Declared)).Where(member => member is FieldInfo or PropertyInfo)
-            .Where(member => member.IsDefined(typeof(NotStateAttribute))
-                || (member is PropertyInfo { CanWrite: false, GetMethod: { } getter } && LibraryCalls.ReadsSurroundings(getter)))
-            .Concat(layout?.LazyMembers ?? []).Select(member => member is FieldInfo field ? StateGraph.NameOf(field) : member.Name);
 
     private ContentDigest OfJson(ReadOnlySequence<byte> bytes)
     {

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Actors.StateMachines.Handoffs;
@@ -142,9 +143,9 @@ internal sealed class KeyDesk
                 }
 
                 using Stream input = parcel.Picture().OpenRead();
-                scope.Unread = new UnreadMembers(_definition);
+                scope.Unread = new UnreadMembers(_definition.Name, _definition.DroppedMembers);
                 ParcelFormat.AbsorbKeys(new HashingReader(input), copy);
-                RequireNoLoss(scope.Unread.Loss(StrictMark.OfUnknownWriter, restored: null));
+                RequireNoLoss(scope.Unread.Loss(StrictMark.OfUnknownWriter, captureAgain: null));
             }
 
             return null;
@@ -278,9 +279,9 @@ internal sealed class KeyDesk
 
         using Stream parcel = Incoming.OpenRead();
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
-        scope.Unread = new UnreadMembers(_definition);
+        scope.Unread = new UnreadMembers(_definition.Name, _definition.DroppedMembers);
         SessionTable brought = AbsorbWhole(parcel);
-        string? loss = scope.Unread.Loss(StrictMark.OfUnknownWriter, restored: null);
+        string? loss = scope.Unread.Loss(StrictMark.OfUnknownWriter, captureAgain: null);
         RequireNoLoss(isStrict ? loss : null);
         Unread ??= loss;
 

@@ -33,7 +33,8 @@ internal sealed class JsonMemberNames
 
     /// <summary>Null unless the codec writes JSON with objects.</summary>
     public static JsonMemberNames? Of<T>(ICommandCodec<T> codec) =>
-        codec is JsonCommandCodec<T> json && ByCodec.GetValue(json, _ => new(typeof(T), json.Options)) is { _hasObjects: true } names ? names : null;
+        codec is JsonCommandCodec<T> { Json: var json }
+        && ByCodec.GetValue(json, _ => new(typeof(T), json.Options)) is { _hasObjects: true } names ? names : null;
 
     /// <param name="name">As it stands in the JSON, with its escapes.</param>
     public static ulong HashOf(ReadOnlySpan<byte> name) => XxHash3.HashToUInt64(name);

@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Serialization;
 using Akka.Util.Reflection;
 using Google.Protobuf;
+using AkkaSerialization = Akka.Serialization.Serialization;
 
 namespace ActorPhysics.Akka.Plugins.Copying;
 
@@ -26,7 +27,7 @@ internal sealed class SerializerTap
     private readonly ExtendedActorSystem _system;
     private readonly ConditionalWeakTable<object, SerializedObject> _origins = [];
     private readonly Lock _gate = new();
-    private readonly Dictionary<Serialization, IDictionary<int, Serializer>> _attached = [];
+    private readonly Dictionary<AkkaSerialization, IDictionary<int, Serializer>> _attached = [];
     private int _users;
 
     private SerializerTap(ExtendedActorSystem system) => _system = system;
@@ -45,12 +46,12 @@ internal sealed class SerializerTap
     /// <summary>Call it before each read: Akka makes all serializers anew whenever an extension adds its settings.</summary>
     public void Attach()
     {
-        Serialization current = _system.Serialization;
+        AkkaSerialization current = _system.Serialization;
         lock (_gate)
         {
             // Akka has no public way to get a serializer by its id. Without this field no origin is known, and the copy says so.
             if (!_attached.ContainsKey(current)
-                && typeof(Serialization).GetField("_serializersById", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(current) is IDictionary<int, Serializer> byId)
+                && typeof(AkkaSerialization).GetField("_serializersById", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(current) is IDictionary<int, Serializer> byId)
             {
                 _attached.Add(current, byId);
                 ReplaceEach(byId, serializer => new Recorder(this, serializer));
@@ -107,7 +108,7 @@ internal sealed class SerializerTap
 
         public override int Identifier => inner.Identifier;
 
-        public override string Manifest(object o) => Serialization.ManifestFor(inner, o);
+        public override string Manifest(object o) => AkkaSerialization.ManifestFor(inner, o);
 
         public override byte[] ToBinary(object obj) => inner.ToBinary(obj);
 

@@ -1,8 +1,9 @@
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Wire.Machines;
 
-namespace ActorPhysics.Wire.Machines.Json.Members;
+namespace ActorPhysics.Serialization;
 
 /// <summary>What the JSON of a type consists of in one <see cref="JsonForm"/>.</summary>
 internal sealed class Layout
@@ -63,8 +64,6 @@ internal sealed class Layout
     public bool HasOmissions => _hasOmissions.Value;
 
     public RedundantNotes RedundantNotes => field ??= new(this);
-
-    public Layout WithFields => _contract.LayoutOf(Shape.Type, JsonForm.Fields);
 
     public Layout Of(Type type) => _contract.LayoutOf(type, Form);
 

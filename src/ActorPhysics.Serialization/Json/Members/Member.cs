@@ -4,8 +4,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Wire.Machines;
 
-namespace ActorPhysics.Wire.Machines.Json.Members;
+namespace ActorPhysics.Serialization;
 
 /// <summary>One member of a <see cref="Layout"/>.</summary>
 internal sealed class Member
@@ -79,7 +80,7 @@ internal sealed class Member
         }
 
         byte[]? json = null;
-        _ = RoundTrip.Attempt(() => json = Serialize(IsParameter ? _property.AssociatedParameter!.DefaultValue ?? Zero(_property.PropertyType) : InitialValue()));
+        _ = RoundTrip.Attempt(() => json = Serialize(IsParameter ? _property.AssociatedParameter!.DefaultValue ?? TypeShape.DefaultOf(_property.PropertyType) : InitialValue()));
         return json is { Length: <= MaxDefaultBytes } ? json : null;
     }
 
@@ -92,10 +93,8 @@ internal sealed class Member
             _ = RoundTrip.Attempt(() => sample = constructor.Invoke([.. constructor.GetParameters().Select(each => each.ParameterType == typeof(string) ? "a" : null)]));
         }
 
-        return sample is null ? Zero(_property.PropertyType) : _property.Get!(sample);
+        return sample is null ? TypeShape.DefaultOf(_property.PropertyType) : _property.Get!(sample);
     }
-
-    private static object? Zero(Type type) => type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 
     public byte[] Serialize(object? value)
     {

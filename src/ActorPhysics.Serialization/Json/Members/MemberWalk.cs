@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 
-namespace ActorPhysics.Wire.Machines.Json.Members;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A member as a document holds it. Offsets count from the document's start.</summary>
 /// <param name="Member">Null if the type has none of that name.</param>

@@ -3,7 +3,7 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
-namespace ActorPhysics.Wire.Machines.Json.Members;
+namespace ActorPhysics.Serialization;
 
 /// <summary>Prepares a document for the serializer: applies declared renames and removals, and puts back what a <see cref="DefaultsNote"/> holds. Lists what nothing reads.</summary>
 internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(document)

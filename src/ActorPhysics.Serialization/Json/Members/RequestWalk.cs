@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace ActorPhysics.Wire.Machines.Json.Members;
+namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Takes out of a command or a query what a replica with older code may not know: optional members that are not set, and new names.

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Wire.Machines.Json.Members;
+namespace ActorPhysics.Serialization;
 
 /// <summary>A member that a document holds and its type does not read.</summary>
 /// <param name="Path">With <c>[]</c> for the items of a collection, so it stands for all of them.</param>

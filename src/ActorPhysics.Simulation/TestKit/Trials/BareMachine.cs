@@ -3,6 +3,7 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Serialization;
 using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Simulation.TestKit.Trials;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Serialization;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
 using static ActorPhysics.Simulation.TestKit.Trials.TrialFailedException;

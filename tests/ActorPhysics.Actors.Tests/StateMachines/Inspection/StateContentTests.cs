@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Inspection;
+using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.Tests.StateMachines.Inspection;
 
