@@ -19,7 +19,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 
 namespace ActorPhysics.Cli;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using ActorPhysics.Hosting.Archive;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Backup;
 using Amazon.S3;
 using Amazon.S3.Model;
 

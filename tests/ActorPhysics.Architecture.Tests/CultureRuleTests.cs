@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Serialization;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Architecture.Tests;

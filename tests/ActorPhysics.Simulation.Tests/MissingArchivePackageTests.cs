@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 
 namespace ActorPhysics.Simulation.Tests;
 

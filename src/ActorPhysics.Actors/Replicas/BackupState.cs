@@ -6,7 +6,6 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Log;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Commands;
 using Google.Protobuf;

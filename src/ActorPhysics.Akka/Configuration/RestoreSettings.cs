@@ -1,4 +1,3 @@
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Backup;
 using Akka.Configuration;
 

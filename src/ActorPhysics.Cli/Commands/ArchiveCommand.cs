@@ -1,11 +1,10 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
-using ActorPhysics.Client.Archive;
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;
 

@@ -23,8 +23,8 @@ internal sealed class BackupShards(
     public void Read(string path)
     {
         // Damage must not pass for an unreadable state.
-        BackupFile.Verify(path);
-        BackupFile.Read(path, (_, reader) => ReadGroup(reader));
+        BackupReader.ReadAll(path, static (_, reader) => reader.CopySection(Stream.Null));
+        BackupReader.ReadAll(path, (_, reader) => ReadGroup(reader));
         if (!_hasShards)
         {
             throw new ArgumentException($"The backup '{path}' does not hold the space '{EntityRequests.Name}'.", nameof(path));

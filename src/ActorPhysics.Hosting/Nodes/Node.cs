@@ -7,7 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;

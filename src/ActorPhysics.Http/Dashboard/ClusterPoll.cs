@@ -7,7 +7,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Http.Dashboard.Application;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 

@@ -21,7 +21,7 @@ internal sealed record BackupContents(BackupSummary Summary, ImmutableArray<Back
     {
         Dictionary<GroupId, long> sizes = [];
         using var state = new MemoryStream();
-        BackupManifest manifest = BackupFile.Read(path, (group, reader) =>
+        BackupManifest manifest = BackupReader.ReadAll(path, (group, reader) =>
             sizes[group.Id] = group.Machine == ConfigMachine.Name ? reader.CopySection(state, Array.MaxLength) : reader.CopySection(Stream.Null));
         ConfigState config = ConfigIn(state);
         IEnumerable<BackupItem> items = manifest.Groups

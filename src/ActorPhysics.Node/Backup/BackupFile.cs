@@ -37,7 +37,7 @@ public static class BackupFile
 
     /// <summary>Reads the whole file and checks its checksum.</summary>
     /// <exception cref="InvalidDataException">It is damaged, or no backup.</exception>
-    public static BackupSummary Verify(string path) => Read(path, static (_, reader) => reader.CopySection(Stream.Null)).Summary;
+    public static BackupSummary Verify(string path) => BackupReader.ReadAll(path, static (_, reader) => reader.CopySection(Stream.Null)).Summary;
 
     /// <summary>
     /// Verifies a backup, then unpacks it. Nodes with empty storage whose settings include <see cref="SettingsIn"/> start as the restored cluster.
@@ -74,32 +74,6 @@ public static class BackupFile
     /// <summary>The HOCON file that <see cref="Restore(string, string)"/> wrote for a folder; null when nothing was restored there.</summary>
     /// <exception cref="InvalidDataException">The restore did not finish.</exception>
     public static string? SettingsIn(string folder) => RestoreFolder.In(folder).FindSettings();
-
-    /// <param name="readState">Consumes one section.</param>
-    internal static BackupManifest Read(string path, Action<BackupGroup, BackupReader> readState)
-    {
-        using FileStream file = File.Exists(path) ? File.OpenRead(path) : throw new ArgumentException($"There is no file '{path}'.");
-        if (!file.CanSeek)
-        {
-            throw new ArgumentException($"'{path}' is a pipe. Save the backup to a file first.");
-        }
-
-        return Read(file, path, readState);
-    }
-
-    /// <param name="name">What errors call the backup.</param>
-    internal static BackupManifest Read(Stream backup, string name, Action<BackupGroup, BackupReader> readState)
-    {
-        using var reader = new BackupReader(backup, name);
-        BackupManifest manifest = reader.ReadManifest();
-        foreach (BackupGroup group in manifest.Groups)
-        {
-            readState(group, reader);
-        }
-
-        reader.Complete();
-        return manifest;
-    }
 
     /// <summary>A backup holds all data, so only its owner may read it.</summary>
     internal static FileStream Create(string path)

@@ -11,7 +11,6 @@ using ActorPhysics.Actors.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Effects;
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Capacity;

@@ -80,7 +80,7 @@ internal sealed class StoredData : IDisposable
         try
         {
             List<StoredState> states = [];
-            BackupFile.Read(path, (group, reader) =>
+            BackupReader.ReadAll(path, (group, reader) =>
             {
                 using var start = new PrefixStream();
                 reader.CopySection(start);

@@ -1,4 +1,5 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Simulation.Storage;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using ActorPhysics.Core.Time;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Wire.Backup;
 
 /// <summary>The names of an archive's objects. Numbers are padded, so that names sort as the numbers do.</summary>
 internal static class ArchiveNames

@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Time;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Wire.Backup;
 
 /// <summary>How far continuous backup has come.</summary>
 /// <param name="Restorable">The latest time whose state can be restored; <c>default</c> if none is known.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using ActorPhysics.Core.Time;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Wire.Backup;
 
 /// <summary>The times of restore points, as people read and type them.</summary>
 internal static class ArchiveTime

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
 

@@ -21,6 +21,32 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
         return start[..input.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)].SequenceEqual(BackupWriter.Magic);
     }
 
+    /// <param name="readState">Consumes one section.</param>
+    public static BackupManifest ReadAll(string path, Action<BackupGroup, BackupReader> readState)
+    {
+        using FileStream file = File.Exists(path) ? File.OpenRead(path) : throw new ArgumentException($"There is no file '{path}'.");
+        if (!file.CanSeek)
+        {
+            throw new ArgumentException($"'{path}' is a pipe. Save the backup to a file first.");
+        }
+
+        return ReadAll(file, path, readState);
+    }
+
+    /// <param name="name">What errors call the backup.</param>
+    public static BackupManifest ReadAll(Stream backup, string name, Action<BackupGroup, BackupReader> readState)
+    {
+        using var reader = new BackupReader(backup, name);
+        BackupManifest manifest = reader.ReadManifest();
+        foreach (BackupGroup group in manifest.Groups)
+        {
+            readState(group, reader);
+        }
+
+        reader.Complete();
+        return manifest;
+    }
+
     public BackupManifest ReadManifest()
     {
         if (!HasMagic(input))

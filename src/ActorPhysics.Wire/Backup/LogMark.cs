@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Wire.Backup;
 
 /// <summary>A place in a group's log.</summary>
 /// <param name="EntryHash">

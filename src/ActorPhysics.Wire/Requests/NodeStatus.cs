@@ -9,7 +9,7 @@ using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Handshake;

@@ -1,9 +1,6 @@
-using ActorPhysics.Client.Archive;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using Google.Protobuf;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;

@@ -1,8 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorPhysics.Client.Tests.Fakes;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

@@ -1,5 +1,5 @@
-using ActorPhysics.Hosting.Archive;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

@@ -1,6 +1,6 @@
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

@@ -1,6 +1,5 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Archive;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosts.Tests.Archive;

@@ -4,9 +4,9 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosts.Tests.Entities;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;

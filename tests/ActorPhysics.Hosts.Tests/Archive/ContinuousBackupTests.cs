@@ -9,7 +9,7 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosts.Tests.Deployments;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;

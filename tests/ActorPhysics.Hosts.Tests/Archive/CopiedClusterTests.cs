@@ -1,10 +1,9 @@
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
-using ActorPhysics.Client.Archive;
-using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;

@@ -7,6 +7,7 @@ using System.Text.Json.Serialization;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Http;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -337,7 +338,7 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
         }
 
         var earlier = new ArrayBufferWriter<byte>();
-        new JsonCommandCodec<T>(JsonPayload.ForEntities.Lenient).Encode(result, earlier);
+        new JsonCommandCodec<T>(PayloadOptions.ForEntities.Lenient).Encode(result, earlier);
         EncodedResult stored = await Entities.TransactAsync<EncodedResult>(
             key, new Posted<string>(" ", ""), _ => throw new InvalidOperationException("It is no repeat."), CancellationToken.None);
         Assert.Equal(Encoding.UTF8.GetString(earlier.WrittenSpan), stored.Bytes.ToStringUtf8());

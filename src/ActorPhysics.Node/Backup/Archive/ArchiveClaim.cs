@@ -1,9 +1,10 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Client;
+using ActorPhysics.Wire.Backup;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 using ArchiveWriter = ActorPhysics.Wire.Protos.ArchiveWriter;
 using RivalNote = ActorPhysics.Wire.Protos.RivalNote;
 
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// An archiver's dealings with other clusters that want its archive. They cannot reach each other, so the one that does not write leaves notes in the

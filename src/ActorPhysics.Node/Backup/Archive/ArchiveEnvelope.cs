@@ -3,7 +3,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Compresses and checksums an object:

@@ -1,11 +1,9 @@
 using ActorPhysics.Client;
-using ActorPhysics.Client.Archive;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Nodes;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Runs a node's <see cref="Archiver"/> beside its loops, in both hosts.</summary>
 internal sealed class ArchiveHost : IAsyncDisposable

@@ -1,7 +1,8 @@
 using System.Buffers;
+using ActorPhysics.Wire.Backup;
 using Google.Protobuf;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Reads and writes the objects of one archive. A failing store throws <see cref="IOException"/>, and a damaged or missing object
@@ -64,12 +65,12 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     }
 
     /// <inheritdoc cref="FindWholeAsync"/>
-    public Task<Protos.ArchiveOwner?> FindOwnerAsync() => FindWholeAsync(ArchiveNames.Owner, Protos.ArchiveOwner.Parser);
+    public Task<Wire.Protos.ArchiveOwner?> FindOwnerAsync() => FindWholeAsync(ArchiveNames.Owner, Wire.Protos.ArchiveOwner.Parser);
 
     /// <returns>Null if the point is missing, damaged, or not that owner's.</returns>
-    public async Task<RestorePoint?> FindPointAsync(ulong number, Protos.ArchiveOwner? owner)
+    public async Task<RestorePoint?> FindPointAsync(ulong number, Wire.Protos.ArchiveOwner? owner)
     {
-        if (await FindWholeAsync(ArchiveNames.Point(number), Protos.ArchivePoint.Parser).ConfigureAwait(false) is not { } message)
+        if (await FindWholeAsync(ArchiveNames.Point(number), Wire.Protos.ArchivePoint.Parser).ConfigureAwait(false) is not { } message)
         {
             return null;
         }
@@ -79,11 +80,11 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     }
 
     public async Task<RestorePoint> ReadPointAsync(ulong number) =>
-        RestorePoint.FromMessage(number, Protos.ArchivePoint.Parser.ParseFrom(await ReadAsync(ArchiveNames.Point(number)).ConfigureAwait(false)));
+        RestorePoint.FromMessage(number, Wire.Protos.ArchivePoint.Parser.ParseFrom(await ReadAsync(ArchiveNames.Point(number)).ConfigureAwait(false)));
 
     /// <summary>Says where the base's backup file lies.</summary>
-    public async Task<Protos.ArchivedBytes> ReadBaseAsync(BaseName name) =>
-        Protos.ArchivedBytes.Parser.ParseFrom(await ReadAsync(name.ToString()).ConfigureAwait(false));
+    public async Task<Wire.Protos.ArchivedBytes> ReadBaseAsync(BaseName name) =>
+        Wire.Protos.ArchivedBytes.Parser.ParseFrom(await ReadAsync(name.ToString()).ConfigureAwait(false));
 
     public Task<IReadOnlyList<string>> ListAsync(string folder) => store.ListAsync(folder, cancellation);
 

@@ -1,7 +1,7 @@
 using ActorPhysics.Wire.Backup;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Tells which cluster a base or a restore point is of.</summary>
 internal static class ArchiveOwners

@@ -3,7 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Hosting.Configuration;
 using ArchiveWriter = ActorPhysics.Wire.Protos.ArchiveWriter;
 
-namespace ActorPhysics.Hosting.Nodes;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Tells a node that has restarted from a copy that may run beside it. A wrong guess lets no two histories mix.</summary>
 internal static class ArchivePlace

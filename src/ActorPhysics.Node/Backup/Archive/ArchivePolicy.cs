@@ -1,4 +1,4 @@
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>When an <see cref="Archiver"/> writes, and what it keeps.</summary>
 /// <param name="Interval">Between two restore points of a cluster that changes.</param>

@@ -1,7 +1,7 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Deletes what no restore within the retention needs.</summary>
 internal static class ArchiveRetention

@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>What an archiver knows of the end of its archive. All of it is read from the store, so any node can take over after any crash.</summary>
 /// <param name="Number">Of the last point; 0 in an empty archive.</param>

@@ -3,12 +3,11 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// What a node knows of continuous backup. Every node ages the last notice by itself, so an archiver that has died shows too. Used on the loop.

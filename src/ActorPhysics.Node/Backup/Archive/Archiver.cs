@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 using ArchiveWriter = ActorPhysics.Wire.Protos.ArchiveWriter;
 
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Writes a cluster's restore points, and tells the nodes how far it has come. Several may run at once, because each number of a point can be

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using Google.Protobuf;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Takes bases and applies the retention in the background, while restore points go on. Only its archiver's loop calls it.</summary>
 internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archive, ArchivePolicy policy, CancellationToken cancellation)

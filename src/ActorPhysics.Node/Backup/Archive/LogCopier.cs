@@ -1,12 +1,12 @@
 using System.Buffers.Binary;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
 using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
 
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Copies the committed entries between two restore points from the nodes.</summary>
 internal sealed class LogCopier(ActorPhysicsClient client, ClusterCut cut, Stream output, CancellationToken cancellation)

@@ -1,8 +1,9 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Client;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Buffers;
 using Google.Protobuf;
 
-namespace ActorPhysics.Client.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Stores what is written to it as numbered objects of one folder. Only the asynchronous writes work.</summary>
 internal sealed class PartWriter(ArchiveObjects archive, string folder, int partBytes, ClientRuntime runtime) : Stream

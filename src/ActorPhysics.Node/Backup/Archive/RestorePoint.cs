@@ -4,16 +4,16 @@ using System.Security.Cryptography;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Message ArchivePoint of archive.proto, which describes the fields.</summary>
-internal sealed record RestorePoint(ulong Number, BackupManifest Manifest, ulong Since, Protos.ArchivedBytes Logs, ImmutableArray<ArchiveGap> Gaps)
+internal sealed record RestorePoint(ulong Number, BackupManifest Manifest, ulong Since, Wire.Protos.ArchivedBytes Logs, ImmutableArray<ArchiveGap> Gaps)
 {
     public ulong Deployed { get; init; }
 
     public ulong Previous { get; init; }
 
-    public Protos.ArchiveWriter? Writer { get; init; }
+    public Wire.Protos.ArchiveWriter? Writer { get; init; }
 
     public bool IsContested { get; init; }
 
@@ -39,7 +39,7 @@ internal sealed record RestorePoint(ulong Number, BackupManifest Manifest, ulong
         }
     }
 
-    public static RestorePoint FromMessage(ulong number, Protos.ArchivePoint point) =>
+    public static RestorePoint FromMessage(ulong number, Wire.Protos.ArchivePoint point) =>
         new(number, BackupManifest.FromMessage(point.Manifest), point.Since, point.Logs, [.. point.Gaps.Select(ArchiveGap.FromMessage)])
         {
             Deployed = point.Deployed,
@@ -58,7 +58,7 @@ internal sealed record RestorePoint(ulong Number, BackupManifest Manifest, ulong
             .Where(gap => gap.IsOpen || bases.Count == 0 || gap.Until > bases[0].TakenAt || gap.From > bases[0].TakenAt),
     ];
 
-    public Protos.ArchivePoint ToMessage() => new()
+    public Wire.Protos.ArchivePoint ToMessage() => new()
     {
         Manifest = Manifest.ToMessage(),
         Since = Since,

@@ -2,7 +2,6 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;

@@ -7,12 +7,12 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Sessions;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Answers one request of the archiver for a group's committed entries. Any replica that has applied them can. Used on the loop.</summary>
 internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after, LogIndex through)

@@ -2,13 +2,11 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>What a restore is made of: a base, and the points after it through one.</summary>
 /// <param name="Point">0 for the base alone.</param>
@@ -204,7 +202,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
     {
         ArchivedBytes stored = archive.ReadBaseAsync(start).GetAwaiter().GetResult();
         using var file = new PartReader(archive, stored);
-        BackupManifest manifest = BackupFile.Read(file, start.ToString(), readState);
+        BackupManifest manifest = BackupReader.ReadAll(file, start.ToString(), readState);
         ArchiveOwner own = ArchiveOwners.Of(manifest);
         ArchiveOwner? owner = archive.FindOwnerAsync().GetAwaiter().GetResult();
         if (ArchiveOwners.Differ(owner, own))

@@ -1,10 +1,8 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using RestorePlan = ActorPhysics.Wire.Protos.RestorePlan;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// A node's restore straight from an archive, which it only reads. The nodes reach their <see cref="RestoreAgreement"/> in

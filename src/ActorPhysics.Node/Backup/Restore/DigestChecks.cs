@@ -1,11 +1,9 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Objects of release 0.4.0 do not name what they continue, and those of two copies of a cluster can fit by their indexes. The digests in such points

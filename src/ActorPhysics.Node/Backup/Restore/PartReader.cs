@@ -1,7 +1,7 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Reads the parts of a base or of a long log as one stream. It blocks.</summary>
 internal sealed class PartReader(ArchiveObjects archive, ArchivedBytes bytes) : Stream

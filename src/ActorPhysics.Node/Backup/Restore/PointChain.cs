@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
 using BaseLink = ActorPhysics.Wire.Protos.BaseLink;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>What else may be the wrong object when a point does not fit.</summary>
 internal enum Suspect

@@ -1,8 +1,7 @@
-using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 using RestorePlan = ActorPhysics.Wire.Protos.RestorePlan;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// How the nodes of a restored cluster agree in their new archive. A node needs the cluster's id before it can check its storage, so a proposal gives

@@ -67,7 +67,7 @@ internal class RestoreFolder(string path) : IRestoreSource
             throw new ArgumentException($"Another restore into '{path}' has just finished. A restore overwrites nothing.");
         }
 
-        BackupManifest manifest = BackupFile.Read(backup, WriteState) with { MajoritySpaces = majoritySpaces };
+        BackupManifest manifest = BackupReader.ReadAll(backup, WriteState) with { MajoritySpaces = majoritySpaces };
         manifest = WriteManifest(manifest, DateTimeOffset.UtcNow, hold);
         string settings = Path.Combine(path, "settings");
         Write(settings, file => file.Write(Encoding.UTF8.GetBytes(SettingsFor(manifest))));

@@ -1,7 +1,7 @@
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>A restore from an archive, as the settings ask for it.</summary>
 /// <param name="Time">See <see cref="ArchiveTime.Parse"/>.</param>

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>The address of an archive at a cloud provider: <c>SCHEME://BUCKET/PREFIX?NAME=VALUE</c>.</summary>
 /// <remarks>No error repeats the address, because a user may have put a secret into it.</remarks>

@@ -1,6 +1,6 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Opens the store that an address names. See docs/operations/archive-stores.md.</summary>
 internal static class ArchiveStores

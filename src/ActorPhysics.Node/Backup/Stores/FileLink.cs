@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using ActorPhysics.Actors.Platform;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Gives a finished file a name that nobody else has taken. On Unix, <see cref="File.Move(string, string, bool)"/> cannot do that: it looks for the

@@ -1,9 +1,8 @@
 using System.IO.Enumeration;
 using ActorPhysics.Actors.Platform;
-using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>An archive in a folder that all nodes reach, with a file for each object. The first write creates the folder.</summary>
 internal sealed class FolderArchiveStore(string path) : IArchiveStore

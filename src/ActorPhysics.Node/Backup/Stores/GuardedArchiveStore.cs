@@ -1,6 +1,6 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Makes all kinds of store behave alike: valid names in order, a time limit for each call, and errors that say what failed.</summary>
 internal sealed class GuardedArchiveStore(IArchiveStore store, TimeProvider clock) : IArchiveStore

@@ -1,6 +1,6 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>What the packages ActorPhysics.S3 and ActorPhysics.AzureBlobs supply. <see cref="ArchiveStores"/> finds it by name.</summary>
 internal interface IArchiveProvider

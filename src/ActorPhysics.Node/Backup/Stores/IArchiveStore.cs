@@ -1,4 +1,4 @@
-namespace ActorPhysics.Wire.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Where continuous backup keeps its objects: a folder, or a bucket of a cloud provider. See docs/operations/continuous-backup.md.</summary>
 /// <remarks>

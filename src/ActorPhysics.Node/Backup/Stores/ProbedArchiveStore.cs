@@ -1,6 +1,6 @@
-using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
 
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Writes to a server only after it has shown that it creates a name once. Some servers that imitate S3 ignore the condition, and others check it

@@ -1,10 +1,8 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
-using ActorPhysics.Client.Archive;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Clients;
@@ -13,7 +11,6 @@ using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
-using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Simulation.Spaces.Backups;
@@ -138,7 +135,7 @@ internal sealed class ArchiveOperator(SpaceRun run, SeededRandom random) : IWorl
     private void Replay(TakenBackup backup)
     {
         using var file = new MemoryStream(backup.File);
-        BackupFile.Read(file, "backup", (group, reader) =>
+        BackupReader.ReadAll(file, "backup", (group, reader) =>
         {
             using var section = new MemoryStream();
             reader.CopySection(section);

@@ -52,7 +52,7 @@ internal sealed class RestoredCluster : IClusterRun, IDisposable
         _cluster.Outside.IsHealed = true;
 
         using var file = new MemoryStream(backup.File);
-        BackupManifest manifest = BackupFile.Read(file, "backup", _cluster.RestoreFolder.WriteState);
+        BackupManifest manifest = BackupReader.ReadAll(file, "backup", _cluster.RestoreFolder.WriteState);
         _id = _cluster.RestoreFolder.WriteManifest(manifest, DateTimeOffset.FromUnixTimeMilliseconds((long)_cluster.Nodes[0].Clock.WallTime.UnixMilliseconds)).Cluster;
         _former = ((IClusterRun)run).SettingsOf(run.Nodes[0]);
     }
