@@ -173,7 +173,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             {
                 (CallReply reply, Exception? fault, int stateBytes) = batch.Results[i];
                 Runtime.Log.Ended(_calls[i], batch.Commit.Outcomes[i], fault);
-                Runtime.Caller.Meter?.CallEnded(_calls[i], reply.Kind, stateBytes, shard.Loop.Now - _calls[i].Arrival);
+                string cause = _calls[i].Cause switch { HandlerCause.Client => "client", HandlerCause.Timer => "timer", _ => "message" };
+                Runtime.Caller.Meter?.Record(key, _calls[i].Call.Message, cause, reply.Kind, stateBytes, shard.Loop.Now - _calls[i].Arrival);
                 Runtime.Replies.Respond(_calls[i], reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
             }
 
@@ -181,7 +182,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
         else if (Runtime.Caller.Meter is { } meter)
         {
-            _calls.GetRange(0, count).ForEach(meter.CallConflicted);
+            _calls.GetRange(0, count).ForEach(each => meter.CallConflicted(each.Call));
         }
 
         Continue();

@@ -12,7 +12,6 @@ using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
-using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
@@ -51,7 +50,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
         _consumers = new ConsumerReports(caller);
-        caller.Meter = node.Metrics.Entities is { } metrics ? new CallMeter(metrics, Types, new RecentCalls(caller.Clock)) : null;
+        caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
         Deliverer = new EntityDeliverer(caller);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);

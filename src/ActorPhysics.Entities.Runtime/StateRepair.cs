@@ -11,9 +11,6 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal sealed class StateRepair(EntityTypes types, EntityCall call)
 {
-    /// <summary>No handler has this name.</summary>
-    public const string MessageName = "$repair";
-
     public static readonly ByteString Changed = ByteString.CopyFromUtf8("true");
     private static readonly ByteString Unchanged = ByteString.CopyFromUtf8("false");
 

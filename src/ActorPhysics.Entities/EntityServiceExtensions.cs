@@ -1,6 +1,5 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Events;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

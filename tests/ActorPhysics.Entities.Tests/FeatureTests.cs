@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;

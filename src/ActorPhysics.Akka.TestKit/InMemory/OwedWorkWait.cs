@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Runtime;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -35,7 +35,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             repair.Form = number;
         }
 
-        var message = new Message { Name = StateRepair.MessageName, Json = state };
+        var message = new Message { Name = Names.RepairMessage, Json = state };
         var call = new EntityCall { Key = key, Origin = new Origin(), Message = message, Repair = repair };
         try
         {

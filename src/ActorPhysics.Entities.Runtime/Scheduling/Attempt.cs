@@ -5,7 +5,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>What the scheduler sees of its shard at one moment.</summary>
 /// <param name="Time">The time of day.</param>

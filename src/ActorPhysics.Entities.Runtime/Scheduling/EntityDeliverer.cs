@@ -9,7 +9,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Attempts timers and messages, through the node's own client. Thread-safe.</summary>
 internal sealed class EntityDeliverer(EntityCaller caller)

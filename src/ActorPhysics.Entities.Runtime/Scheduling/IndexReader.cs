@@ -2,7 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// Reads the lanes of one queue that are in one state, in the order of their ranks. It goes back only to a key that was added behind it, so no scan

@@ -4,7 +4,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Serves one queue of a <see cref="Scheduler"/>. New lanes and retries take turns, and a lane that waits holds no slot.</summary>
 /// <param name="endAtOnce">Takes an attempt that ends without reaching anybody.</param>

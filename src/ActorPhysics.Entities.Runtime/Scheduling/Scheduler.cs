@@ -4,7 +4,7 @@ using ActorPhysics.Protocol.Line.State;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// Decides which of a shard's timers, messages and calls are attempted, for one term of its leader. It is pure: rows, results and time go in, and

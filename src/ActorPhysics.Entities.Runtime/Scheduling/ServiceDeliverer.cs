@@ -13,7 +13,7 @@ using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Attempts one shard's calls to other systems, for one term of its leader. Used on the loop.</summary>
 internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carrier, EntityTypes types)

@@ -4,7 +4,6 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Outbox;
@@ -13,7 +12,7 @@ using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// The shell of a <see cref="Scheduler"/>: it runs while its replica leads, makes the attempts and logs their settlements. Used on the loop.

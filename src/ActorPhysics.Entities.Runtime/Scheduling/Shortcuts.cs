@@ -4,7 +4,7 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>The attempts whose end follows from the shard's own state, so that no handler runs and no other system is called.</summary>
 internal static class Shortcuts

@@ -2,7 +2,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Scheduling;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// Finds the deliveries of one queue whose handler probably waits for something, and gives their slots to others. It compares them with the quickest

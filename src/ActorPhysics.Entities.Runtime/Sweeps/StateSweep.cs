@@ -3,7 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Serialization;
@@ -14,7 +14,7 @@ using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
-namespace ActorPhysics.Entities.Migration;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// Looks for outdated states in the shards that this node leads, and runs one <see cref="SweepPass"/> at a time. It keeps no progress of its own: a

@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Commands;
@@ -10,7 +9,7 @@ using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
-namespace ActorPhysics.Entities.Migration;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// Rewrites one shard's states of one type and stamp, a page at a time. Each is an ordinary commit under the version check, so a call that comes

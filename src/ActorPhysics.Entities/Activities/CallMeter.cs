@@ -1,28 +1,30 @@
-using ActorPhysics.Entities.Activities;
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Runtime;
+namespace ActorPhysics.Entities.Activities;
 
-/// <summary>
-/// Gives a node's <see cref="EntityMetrics"/> and <see cref="RecentCalls"/> their labels. Names that only a client knows share one label.
-/// Thread-safe.
-/// </summary>
-internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types, RecentCalls recent)
+/// <summary>Measures a node's calls by type and request. Names that only a client knows share one label. Thread-safe.</summary>
+internal sealed class CallMeter(Meter meter, InstrumentAdvice<double> seconds, EntityTypes types, RecentCalls recent)
 {
     private const string Unknown = "$unknown";
     private const string Transaction = "transaction";
 
-    public RecentCalls Recent => recent;
+    private static readonly InstrumentAdvice<double> Bytes =
+        new() { HistogramBucketBoundaries = [256, 1024, 4096, 16_384, 65_536, 131_072, 262_144] };
 
-    /// <param name="stateBytes">0 unless the call has changed the state.</param>
-    public void CallEnded(PendingCall call, ReplyKind kind, int stateBytes, TimeSpan duration)
-    {
-        string cause = call.Cause switch { HandlerCause.Client => "client", HandlerCause.Timer => "timer", _ => "message" };
-        Record(call.Call.Key, call.Call.Message, cause, kind, stateBytes, duration);
-    }
+    private readonly Histogram<double> _calls = meter.CreateHistogram(
+        "actorphysics.entity.call.duration", "s", "From a call's arrival until its outcome is committed or confirmed.", tags: null, seconds);
+
+    private readonly Histogram<double> _sizes = meter.CreateHistogram(
+        "actorphysics.entity.state.size", "By", "The size of an entity's state after each change.", tags: null, Bytes);
+
+    private readonly Counter<long> _conflicts = meter.CreateCounter<long>(
+        "actorphysics.entity.conflicts", "{conflict}", "Calls and transactions that ran again because another change came first.");
+
+    public RecentCalls Recent => recent;
 
     /// <summary>Runs a handler of a transaction. Its attempt may yet be run again.</summary>
     public async ValueTask<(Outcome Outcome, StoredState After)> MeasureAsync(
@@ -43,23 +45,22 @@ internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types, Recent
         }
     }
 
-    public void CallConflicted(PendingCall call)
+    public void CallConflicted(EntityCall call)
     {
-        (string type, string request) = NamesOf(call.Call.Key, call.Call.Message);
-        metrics.Conflicted(type, request);
-        recent.Conflicted(type, request);
+        (string type, string request) = NamesOf(call.Key, call.Message);
+        Conflicted(type, request);
     }
 
     public void TransactionConflicted(IEnumerable<ByteString> keys)
     {
         foreach (EntityType type in keys.Select(key => types.Find(key.Span)).OfType<EntityType>().Distinct())
         {
-            metrics.Conflicted(type.Name, $"${Transaction}");
-            recent.Conflicted(type.Name, $"${Transaction}");
+            Conflicted(type.Name, $"${Transaction}");
         }
     }
 
-    private void Record(ByteString key, Message message, string cause, ReplyKind kind, int stateBytes, TimeSpan duration)
+    /// <param name="stateBytes">0 unless the call has changed the state.</param>
+    public void Record(ByteString key, Message message, string cause, ReplyKind kind, int stateBytes, TimeSpan duration)
     {
         if (kind is not (ReplyKind.Done or ReplyKind.Refused or ReplyKind.Failed))
         {
@@ -68,16 +69,18 @@ internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types, Recent
 
         (string type, string request) = NamesOf(key, message);
         recent.CallEnded(key, type, request, kind, stateBytes, duration);
-        if (!metrics.IsObserved)
-        {
-            return;
-        }
-
-        metrics.CallEnded(type, request, cause, kind switch { ReplyKind.Done => "done", ReplyKind.Refused => "refused", _ => "failed" }, duration);
+        string outcome = kind switch { ReplyKind.Done => "done", ReplyKind.Refused => "refused", _ => "failed" };
+        _calls.Record(duration.TotalSeconds, new TagList { { "type", type }, { "request", request }, { "cause", cause }, { "outcome", outcome } });
         if (stateBytes > 0)
         {
-            metrics.StateChanged(type, request, stateBytes);
+            _sizes.Record(stateBytes, new("type", type), new("request", request));
         }
+    }
+
+    private void Conflicted(string type, string request)
+    {
+        _conflicts.Add(1, new("type", type), new("request", request));
+        recent.Conflicted(type, request);
     }
 
     private (string Type, string Request) NamesOf(ByteString key, Message message)
@@ -86,7 +89,7 @@ internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types, Recent
         string? request = message.Name switch
         {
             "" => "$expiry",
-            StateRepair.MessageName => StateRepair.MessageName,
+            Names.RepairMessage => Names.RepairMessage,
             string name => type?.FindHandler(name)?.Name,
         };
         return (type?.Name ?? Unknown, request ?? Unknown);

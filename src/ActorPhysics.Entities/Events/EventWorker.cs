@@ -1,4 +1,3 @@
-using ActorPhysics.Entities.Runtime;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

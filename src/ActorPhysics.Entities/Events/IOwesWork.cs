@@ -1,4 +1,4 @@
-namespace ActorPhysics.Entities.Runtime;
+namespace ActorPhysics.Entities.Events;
 
 /// <summary>A service that works in the background. A test that waits for owed work waits for every registered one too.</summary>
 internal interface IOwesWork

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;

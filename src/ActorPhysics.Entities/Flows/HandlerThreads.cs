@@ -1,4 +1,4 @@
-namespace ActorPhysics.Entities.Runtime;
+namespace ActorPhysics.Entities.Flows;
 
 /// <summary>
 /// The threads that run handlers. The .NET pool adds only a thread or two a second when its threads block, and Akka's heartbeats would wait with the other

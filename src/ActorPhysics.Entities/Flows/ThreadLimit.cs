@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using ThreadState = System.Diagnostics.ThreadState;
 
-namespace ActorPhysics.Entities.Runtime;
+namespace ActorPhysics.Entities.Flows;
 
 /// <summary>
 /// How many threads may run handlers. More of them help when handlers block. When handlers compute, more only take the processors from the node's loop,

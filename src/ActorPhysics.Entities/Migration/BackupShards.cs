@@ -3,7 +3,6 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;

@@ -7,6 +7,9 @@ namespace ActorPhysics.Entities.Types;
 /// <summary>The rule for ids, idempotency keys and the names of timers.</summary>
 internal static class Names
 {
+    /// <summary>No handler has this name.</summary>
+    public const string RepairMessage = "$repair";
+
     /// <exception cref="EntityException">The id is malformed, or probably a route value that stands for another id.</exception>
     public static string RequireId(string? id) => Require(id, "entity's id").Contains("%2F", StringComparison.OrdinalIgnoreCase)
         ? throw new EntityException(EntityFailure.InvalidRequest, "The entity's id has '%2F', which ASP.NET Core does not decode in a path. Pass an id with a slash in the query, or by a route with {*id}.")

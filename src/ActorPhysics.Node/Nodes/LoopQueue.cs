@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Actors.Ports;
 
-namespace ActorPhysics.Entities.Runtime;
+namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Brings items from any thread to a loop, with one post for all that arrive together.</summary>
 internal sealed class LoopQueue<T>(IEventLoop loop, Action<T> handle) : ILoopWork

@@ -4,10 +4,9 @@ using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Requests;
 
-namespace ActorPhysics.Entities.Runtime;
+namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Lets a client inside a node use that node's links, so that it needs no certificate, grant or socket of its own.</summary>
 internal sealed class NodeLinkConnection : MessageConnection

@@ -17,7 +17,7 @@ public sealed class NodeMetrics : IDisposable
     private const int MaxGroups = 5000;
     private const int MaxSeriesPerGroup = 6;
 
-    private static readonly InstrumentAdvice<double> Seconds = new()
+    internal static readonly InstrumentAdvice<double> Seconds = new()
     {
         HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
     };
@@ -47,7 +47,6 @@ public sealed class NodeMetrics : IDisposable
         {
             CommitDuration = _meter.CreateHistogram("actorphysics.commit.duration", "s", "From a command's arrival until it is committed and applied.", tags: null, Seconds);
             FsyncDuration = _meter.CreateHistogram("actorphysics.fsync.duration", "s", "From an append to the journal until it is durable.", tags: null, Seconds);
-            Entities = new EntityMetrics(_meter, Seconds);
             new NodeGauges(node).AddTo(_meter);
         }
     }
@@ -56,7 +55,7 @@ public sealed class NodeMetrics : IDisposable
 
     internal Histogram<double>? FsyncDuration { get; }
 
-    internal EntityMetrics? Entities { get; }
+    internal Meter Meter => _meter;
 
     /// <summary>The series that an exporter should allow; null where its default is enough.</summary>
     internal static int? MaxSeriesOf(Instrument instrument) => instrument switch

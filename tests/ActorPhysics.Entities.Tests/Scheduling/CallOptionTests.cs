@@ -1,5 +1,5 @@
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;

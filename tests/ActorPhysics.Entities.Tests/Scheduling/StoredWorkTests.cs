@@ -2,7 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;

@@ -4,7 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;

@@ -1,5 +1,5 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
