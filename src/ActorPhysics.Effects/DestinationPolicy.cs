@@ -44,16 +44,4 @@ public sealed record DestinationPolicy
         _ when MinBackoff > MaxBackoff => $"{nameof(MinBackoff)} must not be longer than {nameof(MaxBackoff)}",
         _ => null,
     };
-
-    /// <summary>Replaces what is set here. An inherited bound of the backoff gives way to one that is set here.</summary>
-    internal OutboxPolicy Over(OutboxPolicy inherited) => inherited with
-    {
-        MostInFlight = MaxInFlight ?? inherited.MostInFlight,
-        RatePerSecond = RatePerSecond ?? inherited.RatePerSecond,
-        Timeout = Timeout ?? inherited.Timeout,
-        MinBackoff = MinBackoff ?? (MaxBackoff < inherited.MinBackoff ? MaxBackoff.Value : inherited.MinBackoff),
-        MaxBackoff = MaxBackoff ?? (MinBackoff > inherited.MaxBackoff ? MinBackoff.Value : inherited.MaxBackoff),
-        MostAttempts = (uint?)MaxAttempts ?? inherited.MostAttempts,
-        MostBacklog = MaxBacklog ?? inherited.MostBacklog,
-    };
 }

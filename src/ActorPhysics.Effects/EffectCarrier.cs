@@ -20,7 +20,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
     private readonly DelivererRuns _runs = new();
 
     /// <summary>Gives each destination its own time-out.</summary>
-    internal DestinationPolicies? Policies { get; init; }
+    internal Func<string, TimeSpan>? TimeoutOf { get; init; }
 
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
     {
@@ -28,16 +28,13 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
 
         // What is left until a deadline may be negative.
         TimeSpan? own = delivery.Timeout < TimeSpan.Zero ? TimeSpan.Zero : delivery.Timeout;
-        TimeSpan patience = own ?? Policies?.Of(delivery.Effect.Destination).Timeout ?? timeout;
+        TimeSpan patience = own ?? TimeoutOf?.Invoke(delivery.Effect.Destination) ?? timeout;
         _ = Task.Run(async () =>
         {
             DeliveryResult result = await AttemptAsync(delivery, patience).ConfigureAwait(false);
             loop.Post(new Answer(ended, result));
         });
     }
-
-    private static DeliveryResult FailureOf(Exception fault) =>
-        DeliveryResult.Failed($"{fault.GetType().Name}: {fault.Message}") with { Fault = fault };
 
     private static async Task<DeliveryResult> RunAsync(DelivererRun run, IEffectDeliverer deliverer, EffectDelivery delivery, CancellationToken token)
     {
@@ -50,7 +47,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         }
         catch (Exception fault)
         {
-            run.Ended.SetResult(FailureOf(fault));
+            run.Ended.SetResult(DeliveryResult.Thrown(fault));
             throw;
         }
     }
@@ -110,7 +107,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         }
         catch (Exception fault)
         {
-            result = FailureOf(fault);
+            result = DeliveryResult.Thrown(fault);
         }
 
         _runs.Forget(run);

@@ -13,7 +13,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>What a host needs to run entities. A node without entities creates neither client nor threads. Thread-safe.</summary>
 /// <param name="services">For the entities' constructors; null if the host has none.</param>
 /// <param name="connect">Returns the node's own client. Called once.</param>
-internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? services, Func<ActorPhysicsClient> connect)
+internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? services, Func<ActorPhysicsClient> connect) : IEntityHost
 {
     private const int InitialShards = 4;
     private const int MaxReplicas = 3;
@@ -29,8 +29,10 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
     /// <summary>The simulator replaces it.</summary>
     public Action<Action> RunHandlers { get; init; } = static work => HandlerThreads.Shared.Run(work);
 
-    /// <summary>For <see cref="NodePorts.Entities"/>.</summary>
-    public IEntityRuntime Attach(NodeCore node) => new EntityRuntime(node, services, Client.Caller, RunHandlers);
+    /// <summary>The entity whose handlers some work of <see cref="RunHandlers"/> runs; null for other work.</summary>
+    public static string? EntityOf(Action work) => (work.Target as Batch)?.Owner.Key.ToStringUtf8();
+
+    IEntityRuntime IEntityHost.Attach(NodeCore node) => new EntityRuntime(node, services, Client.Caller, RunHandlers);
 
     /// <summary>Checks that the registered entities can run, and adds their space unless the settings describe it.</summary>
     /// <param name="storeFolder">See <see cref="NodePorts.StoreFolder"/>.</param>
@@ -72,9 +74,7 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
         };
     }
 
-    /// <summary>Logs where the entities lie. Call it after <see cref="Prepare"/>, before the node starts.</summary>
-    /// <exception cref="NodeStartException">Their space cannot be created.</exception>
-    public void AnnounceStorage(NodeCore node) =>
+    void IEntityHost.AnnounceStorage(NodeCore node) =>
         _storage?.Announce(node, services?.GetService<ILoggerFactory>()?.CreateLogger("ActorPhysics.Entities.Storage") ?? node.Logger);
 
     private void Check(NodeOptions options, SpaceSetting? declared, IReadOnlyList<EntityType> types)

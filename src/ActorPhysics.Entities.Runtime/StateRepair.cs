@@ -11,7 +11,6 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal sealed class StateRepair(EntityTypes types, EntityCall call)
 {
-    public static readonly ByteString Changed = ByteString.CopyFromUtf8("true");
     private static readonly ByteString Unchanged = ByteString.CopyFromUtf8("false");
 
     private Repair Repair => call.Repair;
@@ -33,7 +32,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
         }
 
         RequireVersion(version);
-        var reply = new CallReply { Json = after == before.Bytes ? Unchanged : Changed };
+        var reply = new CallReply { Json = after == before.Bytes ? Unchanged : Names.RepairChanged };
         return Repair.IsDryRun ? (new Outcome { Reply = reply }, before)
             : after.IsEmpty ? (new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases }, new StoredState(after))
             : (new Outcome { Reply = reply, State = after }, new StoredState(after, Items: before.Items));

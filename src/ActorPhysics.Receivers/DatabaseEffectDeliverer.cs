@@ -35,7 +35,7 @@ public sealed class DatabaseEffectDeliverer(
     {
         bool isDone = answer.Status < FirstRefusal;
         DeliveryResult result = isDone ? DeliveryResult.Delivered : DeliveryResult.Refused($"answered {answer.Status}");
-        return delivery.MaxAnswerBytes == 0 || (isDone && answer.Body.IsEmpty)
+        return !delivery.WantsAnswer() || (isDone && answer.Body.IsEmpty)
             ? result
             : result with { Answer = answer.Body, Status = answer.Status, MediaType = answer.ContentType };
     }

@@ -57,15 +57,6 @@ internal sealed class InMemoryNode(IServiceProvider services)
         return taken;
     }
 
-    private static void ExpireKeysBy(TimeProvider time, StateMachineRegistry machines)
-    {
-        // The application may use the name for a machine of its own.
-        if (machines.TryGet(EntityMachine.Definition.Name, out StateMachineDefinition? machine) && machine == EntityMachine.Definition)
-        {
-            machines.Add(EntityMachine.OnTestClock(() => (ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds())));
-        }
-    }
-
     private PhysicsSetup SetupFrom(PhysicsSetup application, ParityCheck parity) => new(application.Machines)
     {
         IsInMemory = true,
@@ -81,7 +72,7 @@ internal sealed class InMemoryNode(IServiceProvider services)
         {
             application.Complete?.Invoke(application, system);
             parity.Run(PhysicsSettings.Read(system.Settings.Config));
-            ExpireKeysBy(setup.Time, setup.Machines);
+            TestShards.ExpireKeysBy(setup.Time, setup.Machines);
             Destinations.Fill(setup.Effects, [application.Effects, .. services.GetServices<StandIns>().Select(each => each.Deliverers)]);
             InMemoryRemoting.JoinItself(system);
         },

@@ -87,9 +87,9 @@ internal static class InMemorySettings
         string[] groups = [.. ItemsOf(application, "groups").Select(group => $"{{ {Keep(group, "id", "name", "machine")}, members = [1] }}")];
         Config[] declared = ItemsOf(application, "spaces");
         List<string> spaces = [.. declared.Select(space => $"{{ {Keep(space, "name", "mode", "machine", "sharding", "shards", "split-keys")} }}")];
-        if (hasEntities && !Array.Exists(declared, space => space.GetString("name") == EntityRequests.Name))
+        if (hasEntities && !Array.Exists(declared, space => space.GetString("name") == TestShards.Space))
         {
-            spaces.Add($"{{ name = {EntityRequests.Name}, mode = line, machine = {EntityRequests.Name}, sharding = hash, shards = 4 }}");
+            spaces.Add($"{{ name = {TestShards.Space}, mode = line, machine = {TestShards.Space}, sharding = hash, shards = 4 }}");
         }
 
         builder.AddHocon(SingleNode, HoconAddMode.Prepend);

@@ -19,8 +19,6 @@ namespace ActorPhysics.Akka.Testing.InMemory;
 /// </summary>
 internal sealed class NodeStart
 {
-    private const int MaxKeysTried = 4096;
-
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     // Used on the node's loop: the spaces whose command is under way.
@@ -41,32 +39,8 @@ internal sealed class NodeStart
             await Task.Delay(InMemoryNode.PollInterval).ConfigureAwait(false);
         }
 
-        Task committed = await node.AskCoreAsync<Task>((core, answer) => answer(CommitOnEachShardAsync(core)), Timeout).ConfigureAwait(false);
+        Task committed = await node.AskCoreAsync<Task>((core, answer) => answer(TestShards.OpenAsync(core)), Timeout).ConfigureAwait(false);
         await committed.ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// A shard's first commit sets the horizon of its receipts, which follows no jump afterwards. If that commit came after a jump, a message that
-    /// failed before it would be too old for its retry.
-    /// </summary>
-    private static Task CommitOnEachShardAsync(NodeCore core)
-    {
-        IEnumerable<ByteString> keys = Enumerable.Range(0, MaxKeysTried)
-            .Select(number => ByteString.CopyFromUtf8(string.Create(CultureInfo.InvariantCulture, $"start/{number}")));
-        List<Task> commits = [];
-        foreach (HostedGroup group in core.Replicas.All)
-        {
-            if (group.Leading is { Engine.State.Machine: EntityMachine, Ownership: { } ownership }
-                && keys.FirstOrDefault(each => ownership.Owns(each.Span)) is { } key)
-            {
-                var committed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                byte[] empty = EntityRequests.Encode(new EntityRequest { Key = key, Commit = new Commit() });
-                group.Local.Command(CommandKind.User, empty, _ => committed.SetResult());
-                commits.Add(committed.Task);
-            }
-        }
-
-        return Task.WhenAll(commits);
     }
 
     private Health Hurry(NodeCore core)

@@ -52,7 +52,8 @@ internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services)
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
-            OwedWorkSurvey survey = await node.LookAsync(core => OwedWorkSurvey.Take(core, node.Destinations), cancellation).ConfigureAwait(false);
+            OwedWorkSurvey survey =
+                await node.LookAsync(core => OwedWorkSurvey.Take(core, node.Destinations.EndAtDeadline), cancellation).ConfigureAwait(false);
             if (survey.Owed.Count == 0)
             {
                 return survey.Revision;

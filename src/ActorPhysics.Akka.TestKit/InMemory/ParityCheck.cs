@@ -53,8 +53,8 @@ internal sealed partial class ParityCheck(IServiceProvider services, PhysicsSetu
         }
 
         standIns.TryGet(name, out IEffectDeliverer? standIn);
-        return real is ServiceRoutes own && standIn is ServiceRoutes replacing
-            ? replacing.Requests.Except(own.Requests).Select(type => $"The destination '{name}' takes {type.Name} only in the test.")
+        return TestAccess.RequestsOf(real) is { } own && TestAccess.RequestsOf(standIn) is { } replacing
+            ? replacing.Except(own).Select(type => $"The destination '{name}' takes {type.Name} only in the test.")
             : [];
     }
 

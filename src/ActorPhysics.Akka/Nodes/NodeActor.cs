@@ -316,11 +316,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             ClusterSplit = _findings.ClusterSplit,
             HostProblem = _findings.Problem,
             OnFailure = _setup.OnFailure,
-            Entities = _entities.Attach,
+            Entities = _entities,
             UsesEntities = _entities.HasClient,
         };
         _core = new NodeCore(_entities.Prepare(options, ports.StoreFolder), NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
-        _entities.AnnounceStorage(_core);
+        _core.Ports.Entities!.AnnounceStorage(_core);
 
         // Before the replicas: they fence an earlier system of this node, which must go on if the port is its own.
         if (options.Node.ClientAddress is { } address)

@@ -41,7 +41,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         {
             CallReply reply = await _caller.CallAsync(call, client.Options.RequestTimeout, cancellation);
             reply.Unwrap(codec: null);
-            return reply.Json == StateRepair.Changed;
+            return reply.Json == Names.RepairChanged;
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest)
         {

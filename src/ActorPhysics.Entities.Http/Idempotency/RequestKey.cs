@@ -90,7 +90,7 @@ internal sealed class RequestKey
     private static string? UserOf(ClaimsPrincipal user) =>
         user.FindFirstValue(ClaimTypes.NameIdentifier) ?? user.FindFirstValue("sub") ?? user.Identity?.Name;
 
-    private static bool Fits(string key) => Encoding.UTF8.GetByteCount(key) <= EntityRequests.MaxNameBytes;
+    private static bool Fits(string key) => Encoding.UTF8.GetByteCount(key) <= Names.MaxBytes;
 
     private string PlainKeyOf(string? user) => user is null ? _header : $"{user}\n{_header}";
 

@@ -44,10 +44,10 @@ internal sealed class ResultReceipt<T>(StoredResults results)
             _last = (bytes, result);
         }
 
-        return bytes.Length <= EntityRequests.MaxValueBytes
+        return bytes.Length <= StoredCodec.MaxValueBytes
             ? new EncodedResult(bytes)
             : throw new EntityException(
-                EntityFailure.TooLarge, $"The result has {bytes.Length} bytes as stored, and the limit is {EntityRequests.MaxValueBytes}.");
+                EntityFailure.TooLarge, $"The result has {bytes.Length} bytes as stored, and the limit is {StoredCodec.MaxValueBytes}.");
     }
 
     /// <summary>The request that ran the body gets the very object that it returned.</summary>
@@ -80,7 +80,7 @@ internal sealed class ResultReceipt<T>(StoredResults results)
     {
         var json = new ArrayBufferWriter<byte>();
         bool isWritten = RoundTrip.Attempt(() => Json.Value.Encode(result, json)) is null;
-        return isWritten && json.WrittenCount <= EntityRequests.MaxValueBytes ? ByteString.CopyFrom(json.WrittenSpan) : null;
+        return isWritten && json.WrittenCount <= StoredCodec.MaxValueBytes ? ByteString.CopyFrom(json.WrittenSpan) : null;
     }
 
     private static T ReadJson(ByteString json) =>
@@ -94,7 +94,7 @@ internal sealed class ResultReceipt<T>(StoredResults results)
             return tagged;
         }
 
-        return tagged.Length > EntityRequests.MaxValueBytes || await ComesBackAsAsync(json, text).ConfigureAwait(false) ? json : tagged;
+        return tagged.Length > StoredCodec.MaxValueBytes || await ComesBackAsAsync(json, text).ConfigureAwait(false) ? json : tagged;
     }
 
     private async Task<bool> ComesBackAsAsync(ByteString json, string text)

@@ -2,13 +2,12 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
-namespace ActorPhysics.Entities.Migration;
+namespace ActorPhysics.Entities.Machine;
 
 /// <summary>Loads the entities' shards from a backup, one at a time.</summary>
 /// <param name="onUndecided">Gets each request of a transaction that is prepared in the shard.</param>

@@ -1,9 +1,9 @@
 using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
@@ -11,7 +11,7 @@ using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
-namespace ActorPhysics.Akka.Testing.InMemory;
+namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// Finds what a single node owes by now, and wakes whoever would notice a jump of the clock only within a second. It sees all groups in one turn of
@@ -22,15 +22,15 @@ internal sealed class OwedWorkSurvey
     private const int MaxLanesOfQueue = 32;
 
     private readonly NodeCore _node;
-    private readonly TestDestinations _destinations;
+    private readonly Action<EffectId> _endAtDeadline;
     private readonly LogTime _logTime;
     private readonly ulong _handlerTimeMs;
     private readonly List<string> _owed = [];
 
-    private OwedWorkSurvey(NodeCore node, TestDestinations destinations)
+    private OwedWorkSurvey(NodeCore node, Action<EffectId> endAtDeadline)
     {
         _node = node;
-        _destinations = destinations;
+        _endAtDeadline = endAtDeadline;
         _logTime = node.Clock.WallTime;
         _handlerTimeMs = node.Clock.OwnWallTime.UnixMilliseconds;
     }
@@ -42,9 +42,9 @@ internal sealed class OwedWorkSurvey
     public long Revision { get; private set; }
 
     /// <summary>Call it on the node's loop.</summary>
-    public static OwedWorkSurvey Take(NodeCore node, TestDestinations destinations)
+    public static OwedWorkSurvey Take(NodeCore node, Action<EffectId> endAtDeadline)
     {
-        var survey = new OwedWorkSurvey(node, destinations);
+        var survey = new OwedWorkSurvey(node, endAtDeadline);
         foreach (HostedGroup group in node.Replicas.All.Where(group => group.RetiredBecause is null))
         {
             survey.AddGroup(group);
@@ -119,7 +119,7 @@ internal sealed class OwedWorkSurvey
             _owed.Add(Describe(key, lane.Head));
             if (lane.Head.Ending == Ending.Deadline)
             {
-                _destinations.EndAtDeadline(EffectIds.Decode(lane.Head.Id));
+                _endAtDeadline(EffectIds.Decode(lane.Head.Id));
             }
             else if (lane.State == LaneState.Waiting && IsRetryDue(lane))
             {

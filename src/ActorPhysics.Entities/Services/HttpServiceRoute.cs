@@ -33,7 +33,7 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
         service.Configure?.Invoke(call, delivery.IdempotencyKey.ToString(), request);
         delivery = delivery with { FinalStatuses = _finalStatuses };
         DeliveryResult result = await HttpEffectDeliverer.SendAsync(client, request, delivery, cancellation).ConfigureAwait(false);
-        return result.Outcome != DeliveryOutcome.Delivered ? result with { Error = ErrorIn(result.Answer.Span) }
+        return result.Outcome != DeliveryOutcome.Delivered ? result.WithError(ErrorIn(result.Answer.Span))
             : _json is null ? result
             : ServiceAnswers.Translate<TReply>(result, _json);
     }

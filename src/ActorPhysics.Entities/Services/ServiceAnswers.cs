@@ -79,7 +79,7 @@ internal static class ServiceAnswers
 
         bool isRefused = last is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
         ServiceAnswer failure = isRefused ? new ServiceAnswer { Refusal = text } : new ServiceAnswer { Failure = text };
-        failure.Error = last.Error ?? "";
+        failure.Error = last.ErrorOrEmpty();
         return failure;
     }
 

@@ -1,14 +1,19 @@
 using System.Buffers;
 using System.Text.Unicode;
 using ActorPhysics.Wire.Machines;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Types;
 
 /// <summary>The rule for ids, idempotency keys and the names of timers.</summary>
 internal static class Names
 {
+    public const int MaxBytes = EntityRequests.MaxNameBytes;
+
     /// <summary>No handler has this name.</summary>
     public const string RepairMessage = "$repair";
+
+    public static readonly ByteString RepairChanged = ByteString.CopyFromUtf8("true");
 
     /// <exception cref="EntityException">The id is malformed, or probably a route value that stands for another id.</exception>
     public static string RequireId(string? id) => Require(id, "entity's id").Contains("%2F", StringComparison.OrdinalIgnoreCase)

@@ -66,8 +66,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _clock = new NodeClock(_time);
         _effects = effects ?? new EffectDeliverers();
         _disk = disk;
-        _client =
-            new(() => new ActorPhysicsClient(new ClientCore(NodeLinkConnection.OptionsFor(_options, _clock, () => Address is null ? null : _core))));
+        _client = new(() => NodeLinkConnection.Connect(_options, _clock, () => Address is null ? null : _core));
         _entities = new EntityHost(machines, services, () => _client.Value);
     }
 
@@ -238,12 +237,12 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             Clock = _clock,
             DataFolder = _options.Node.DataDir,
             StoreFolder = storeFolder,
-            Entities = _entities.Attach,
+            Entities = _entities,
             UsesEntities = _entities.HasClient,
         };
         _core = new NodeCore(withEntities, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);
-        _entities.AnnounceStorage(_core);
+        _core.Ports.Entities!.AnnounceStorage(_core);
 
         ManifestFile manifest = _storage.ManifestFor(_options);
         manifest.Check();
@@ -287,7 +286,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
         if (_client.IsValueCreated)
         {
-            await _client.Value.GetCore().DisposeAsync().ConfigureAwait(false);
+            await NodeLinkConnection.CloseAsync(_client.Value).ConfigureAwait(false);
         }
 
         _core?.Loops?.Stop();

@@ -88,7 +88,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Policies = NodePolicies.Of(this, registered);
         Failures = new FailureLog(Loop, Logger) { Listener = ports.OnFailure };
         IEffectCarrier carrier = ports.Effects?.Carrier
-            ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time) { Policies = Policies };
+            ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time) { TimeoutOf = to => Policies.Of(to).Timeout };
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, new ReportingCarrier(carrier, Failures), Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, Policies, new OutboxHost(Id, Requests, Writes) { Failures = Failures }, Random);
         Backups = new BackupHandler(this);
@@ -219,7 +219,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public OutboxDesk Outboxes { get; }
 
-    public IEntityRuntime? Entities => field ??= Ports.Entities?.Invoke(this);
+    public IEntityRuntime? Entities => field ??= Ports.Entities?.Attach(this);
 
     /// <summary>Null without a config group, and on a node that neither takes replicas from it nor is one of its founders.</summary>
     public NodeReporter? Reporter { get; }

@@ -33,6 +33,11 @@ internal sealed class NodeLinkConnection : MessageConnection
             : Task.FromException<NodeConnection>(new DialException("The node has not started.")),
     };
 
+    public static ActorPhysicsClient Connect(NodeOptions options, TimeProvider time, Func<NodeCore?> node) =>
+        new(new ClientCore(OptionsFor(options, time, node)));
+
+    public static ValueTask CloseAsync(ActorPhysicsClient client) => client.GetCore().DisposeAsync();
+
     /// <summary>A quarter of a link's room stays free for the node's own requests.</summary>
     protected override bool HasRoomFor(int payloadBytes) => InFlight.Count <= _node.Options.Limits.MaxPendingRequestsPerConnection / 4 * 3;
 

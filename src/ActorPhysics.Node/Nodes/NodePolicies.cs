@@ -38,4 +38,16 @@ internal static partial class NodePolicies
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The policy for '{Destination}' has no effect, because this node has no such destination.")]
     private static partial void LogUnusedPolicy(ILogger logger, string destination);
+
+    /// <summary>Replaces what the policy sets. An inherited bound of the backoff gives way to one of its own.</summary>
+    private static OutboxPolicy Over(this DestinationPolicy own, OutboxPolicy inherited) => inherited with
+    {
+        MostInFlight = own.MaxInFlight ?? inherited.MostInFlight,
+        RatePerSecond = own.RatePerSecond ?? inherited.RatePerSecond,
+        Timeout = own.Timeout ?? inherited.Timeout,
+        MinBackoff = own.MinBackoff ?? (own.MaxBackoff < inherited.MinBackoff ? own.MaxBackoff.Value : inherited.MinBackoff),
+        MaxBackoff = own.MaxBackoff ?? (own.MinBackoff > inherited.MaxBackoff ? own.MinBackoff.Value : inherited.MaxBackoff),
+        MostAttempts = (uint?)own.MaxAttempts ?? inherited.MostAttempts,
+        MostBacklog = own.MaxBacklog ?? inherited.MostBacklog,
+    };
 }

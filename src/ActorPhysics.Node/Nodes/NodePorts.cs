@@ -89,10 +89,19 @@ internal sealed record NodePorts(
     public Action<ReportedFailure>? OnFailure { get; init; }
 
     /// <summary>Called once, on the loop, when the node first meets an entity. Null in a host without entities.</summary>
-    public Func<NodeCore, IEntityRuntime>? Entities { get; init; }
+    public IEntityHost? Entities { get; init; }
 
     /// <summary>Whether the node or its application has used entities. Until then, a status must not create their runtime.</summary>
     public Func<bool>? UsesEntities { get; init; }
+}
+
+internal interface IEntityHost
+{
+    IEntityRuntime Attach(NodeCore node);
+
+    /// <summary>Logs where the entities lie. Call it before the node starts.</summary>
+    /// <exception cref="NodeStartException">Their space cannot be created.</exception>
+    void AnnounceStorage(NodeCore node);
 }
 
 /// <summary>Runs entities beside the shards that this node leads. It lies above the node, because it needs a client. Used on the loop.</summary>

@@ -83,6 +83,12 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
     /// <summary>The body of a failure as its service's error type, in our own JSON conventions; null if it has none.</summary>
     internal string? Error { get; init; }
 
+    internal static DeliveryResult Thrown(Exception fault) => Failed($"{fault.GetType().Name}: {fault.Message}") with { Fault = fault };
+
+    internal DeliveryResult WithError(string? error) => this with { Error = error };
+
+    internal string ErrorOrEmpty() => Error ?? "";
+
     /// <summary>What the deliverer threw, for the log.</summary>
     internal Exception? Fault { get; init; }
 

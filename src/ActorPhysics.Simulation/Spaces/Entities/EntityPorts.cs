@@ -34,7 +34,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
             Runtime = this,
         };
         var host = new EntityHost(Machines, workload.Services, () => new ActorPhysicsClient(new ClientCore(client))) { RunHandlers = RunHandlers };
-        return ports with { Entities = host.Attach, Effects = (this, [.. workload.Effects.Names]) };
+        return ports with { Entities = host, Effects = (this, [.. workload.Effects.Names]) };
     }
 
     public override void Post(Action work) => After(TimeSpan.Zero, work);
@@ -79,14 +79,13 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
 
     private void RunHandlers(Action work)
     {
-        if (work.Target is not Batch batch)
+        if (EntityHost.EntityOf(work) is not { } entity)
         {
             workload.Tally.Add("SweptPage");
             After(DrawDelay(), work);
             return;
         }
 
-        string entity = batch.Owner.Key.ToStringUtf8();
         workload.Tally.Add("TwoActivations", Cluster.Nodes.Count(node => node.Process?.Entities?._running.Contains(entity) == true));
         _running.Add(entity);
         After(DrawDelay(), () =>

@@ -80,9 +80,10 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
     }
 
     /// <summary>If the task throws, so does the run.</summary>
-    protected static void Spawn(EntityClient client, Task task) => ((ClientProcess)client.Caller.Runtime).Watch(task);
+    protected static void Spawn(EntityClient client, Task task) => ((ClientProcess)TestAccess.ConnectionOf(client).Options.Runtime).Watch(task);
 
-    protected static Task DelayAsync(EntityClient client, TimeSpan delay) => Task.Delay(delay + TimeSpan.FromMilliseconds(1), client.Caller.Clock);
+    protected static Task DelayAsync(EntityClient client, TimeSpan delay) =>
+        Task.Delay(delay + TimeSpan.FromMilliseconds(1), TestAccess.ConnectionOf(client).Options.Clock);
 
     protected static async Task UntilAsync(EntityClient client, Func<bool> condition)
     {
@@ -99,8 +100,8 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
 
     protected EntityClient Connect(ClientProcess process)
     {
-        var client = new EntityClient(process.Client, EntityTypes.Of(Machines), Services);
-        client.Caller.Lane.HotKeys.AbortsUntilHot = SeededRandom.For(run.Plan.World.Seed, LanePurpose).Pick([0, 0, 1, 3]);
+        int abortsUntilHot = SeededRandom.For(run.Plan.World.Seed, LanePurpose).Pick([0, 0, 1, 3]);
+        EntityClient client = TestAccess.NewClient(process.Client, Machines, Services, abortsUntilHot);
         return client;
     }
 

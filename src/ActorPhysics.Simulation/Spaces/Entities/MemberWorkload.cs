@@ -91,9 +91,9 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
 
     private bool IsAtRest(SimulatedGroup group) =>
         Run.LeaderOf(group.Founding.Group)?.Actor is { } leader
-            && (leader.Engine.State.Machine is not EntityMachine || leader.Engine.State.Queues.AreEmpty);
+            && (TestAccess.StoreOf(leader.Engine.State.Machine) is null || leader.Engine.State.Queues.AreEmpty);
 
-    private EntityClient MaybeRemote(EntityClient client) => Random.OneIn(2) ? EntityClient.Remote(client.Caller.Client) : client;
+    private EntityClient MaybeRemote(EntityClient client) => Random.OneIn(2) ? EntityClient.Remote(TestAccess.ConnectionOf(client)) : client;
 
     private Enrolment Begin(string id, string? email)
     {
@@ -282,12 +282,12 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
     {
         foreach (SimulatedGroup group in Run.Living)
         {
-            if (Run.LeaderOf(group.Founding.Group)?.Actor?.Engine.State.Machine is not EntityMachine machine)
+            if (TestAccess.StoreOf(Run.LeaderOf(group.Founding.Group)?.Actor?.Engine.State.Machine) is not { } store)
             {
                 continue;
             }
 
-            for (StoreCursor row = machine.Tables.Store.Scan([]); row.MoveNext();)
+            for (StoreCursor row = store.Scan([]); row.MoveNext();)
             {
                 string text = Encoding.Latin1.GetString(row.Value);
                 if (_judge.Erased.FirstOrDefault(each => text.Contains(Enrol.SecretOf(each.Number), StringComparison.Ordinal)) is { } kept)
