@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Clients;
 using ActorPhysics.Akka.Clustering;
@@ -109,7 +110,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     public PhysicsSettings Settings { get; }
 
     /// <summary>Completes, with the reason, when the node's storage has stopped until a restart.</summary>
-    internal Task<string> StorageFailed { get; }
+    [Experimental("APINTERNAL")]
+    public Task<string> StorageFailed { get; }
 
     internal SystemClient SystemClient => _client;
 

@@ -1,5 +1,4 @@
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Backup;
 using Azure.Identity;
 using Azure.Storage.Blobs;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Core;
 
@@ -6,7 +7,8 @@ namespace ActorPhysics.Core;
 /// Equality by content for records that hold an <see cref="ImmutableArray{T}"/>, whose own equality compares references. Hashes
 /// are simple and the same in every process: these records are compared, and are never keys of large tables.
 /// </summary>
-internal static class Sequences
+[Experimental("APINTERNAL")]
+public static class Sequences
 {
     public static bool Equal<T>(ImmutableArray<T> a, ImmutableArray<T> b)
         where T : IEquatable<T> =>
@@ -14,5 +16,5 @@ internal static class Sequences
 
     public static int Hash(ulong a, ulong b) => (int)(a * 31 + b);
 
-    public static int Hash<T>(ImmutableArray<T> sequence) => sequence.IsDefault ? -1 : sequence.Length;
+    internal static int Hash<T>(ImmutableArray<T> sequence) => sequence.IsDefault ? -1 : sequence.Length;
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Effects;
@@ -27,8 +28,9 @@ public sealed record DestinationPolicy
     public long? MaxBacklog { get; init; }
 
     /// <summary>What is wrong with the name of a policy; null if nothing is.</summary>
-    internal static string? MistakeInName(string destination) => destination.StartsWith('$') && !Queues.IsOfEntities(destination)
-        ? $"the only queues whose names begin with $ are {Queues.Timers} and {Queues.Messages}"
+    [Experimental("APINTERNAL")]
+    public static string? MistakeInName(string destination) => destination.StartsWith('$') && !OwedQueues.IsOfEntities(destination)
+        ? $"the only queues whose names begin with $ are {OwedQueues.Timers} and {OwedQueues.Messages}"
         : null;
 
     /// <summary>The first value that is wrong; null if none is.</summary>

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects.Traffic;
 using ActorPhysics.Protocol.Outbox;
@@ -20,7 +21,8 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
     private readonly DelivererRuns _runs = new();
 
     /// <summary>Gives each destination its own time-out.</summary>
-    internal Func<string, TimeSpan>? TimeoutOf { get; init; }
+    [Experimental("APINTERNAL")]
+    public Func<string, TimeSpan>? TimeoutOf { get; init; }
 
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
     {
@@ -97,7 +99,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         try
         {
             // A deliverer that blocks or does not listen is not waited for either.
-            result = await DeliveryContext.RunAsync(() => RunAsync(run, deliverer, delivery, cancellation.Token), limit.Token).ConfigureAwait(false);
+            result = await DelivererFlowContext.RunAsync(() => RunAsync(run, deliverer, delivery, cancellation.Token), limit.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {

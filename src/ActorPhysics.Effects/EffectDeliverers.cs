@@ -7,7 +7,8 @@ namespace ActorPhysics.Effects;
 /// <summary>Who brings effects to the outside world, by the names that state machines give as destinations. Filled before the node starts.</summary>
 public sealed class EffectDeliverers
 {
-    internal static readonly HttpClient Client = new(
+    [Experimental("APINTERNAL")]
+    public static readonly HttpClient Client = new(
         new PostRedirectHandler(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) }))
     {
         Timeout = Timeout.InfiniteTimeSpan,
@@ -16,9 +17,11 @@ public sealed class EffectDeliverers
     private readonly SortedDictionary<string, IEffectDeliverer> _byName = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, DestinationPolicy> _policies = new(StringComparer.Ordinal);
 
-    internal IEnumerable<string> Names => _byName.Keys;
+    [Experimental("APINTERNAL")]
+    public IEnumerable<string> Names => _byName.Keys;
 
-    internal IReadOnlyDictionary<string, DestinationPolicy> Policies => _policies;
+    [Experimental("APINTERNAL")]
+    public IReadOnlyDictionary<string, DestinationPolicy> Policies => _policies;
 
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public EffectDeliverers Add(string destination, IEffectDeliverer deliverer)

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
@@ -10,7 +11,8 @@ using ActorPhysics.Wire.Outbox;
 namespace ActorPhysics.Effects;
 
 /// <summary>Reads a web service's response within bounds, and says what it means for the effect.</summary>
-internal static class HttpAnswers
+[Experimental("APINTERNAL")]
+public static class HttpAnswers
 {
     public const int MaxErrorBytes = 64 * 1024;
 
@@ -19,7 +21,7 @@ internal static class HttpAnswers
     private static readonly string[] MarksOfStoredAnswers = [EffectHeaders.Stored, "Idempotency-Replayed", "Idempotent-Replayed"];
 
     /// <summary>Of a success that is longer than the delivery allows, one byte more is returned.</summary>
-    public static async Task<DeliveryResult> ReadAsync(
+    internal static async Task<DeliveryResult> ReadAsync(
         HttpResponseMessage response, Uri? requested, EffectDelivery delivery, CancellationToken cancellation)
     {
         // The body may never arrive.
@@ -62,16 +64,16 @@ internal static class HttpAnswers
     public static bool TurnsAway(int status) => status is 401 or 403 or 404 or 421 or 425 or 429;
 
     /// <summary>Whether the status says that the request was carried out. A 302 or 303 often follows finished work.</summary>
-    public static bool Accepts(int status) => status is (>= 200 and < 300) or 302 or 303;
+    internal static bool Accepts(int status) => status is (>= 200 and < 300) or 302 or 303;
 
-    public static DeliveryResult DoubtRefusal(DeliveryResult refusal) =>
+    internal static DeliveryResult DoubtRefusal(DeliveryResult refusal) =>
         DeliveryResult.InDoubt($"{refusal.Reason} (an earlier attempt may have been carried out)") with
         {
             Status = refusal.Status,
             Answer = refusal.Answer,
         };
 
-    public static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
+    internal static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
 
     private static async Task<ReadOnlyMemory<byte>> ReadStartAsync(HttpContent content, int maxBytes, CancellationToken cancellation)
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net.Http.Headers;
 using ActorPhysics.Actors.Ports;
@@ -23,11 +24,13 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
         return await SendAsync(client, request, delivery, cancellation).ConfigureAwait(false);
     }
 
-    internal static HttpContent JsonOf(ReadOnlyMemory<byte> json) =>
+    [Experimental("APINTERNAL")]
+    public static HttpContent JsonOf(ReadOnlyMemory<byte> json) =>
         new ReadOnlyMemoryContent(json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
 
     /// <summary>Adds the effect's headers to a request, sends it, and judges the response.</summary>
-    internal static async Task<DeliveryResult> SendAsync(
+    [Experimental("APINTERNAL")]
+    public static async Task<DeliveryResult> SendAsync(
         HttpClient client, HttpRequestMessage request, EffectDelivery delivery, CancellationToken cancellation)
     {
         HttpMethod method = request.Method;

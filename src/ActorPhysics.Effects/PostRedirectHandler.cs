@@ -1,10 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 
 namespace ActorPhysics.Effects;
 
 /// <summary>Follows a 307 or 308, which repeats the whole POST at its target, and no redirect that would turn it into a GET or drop TLS.</summary>
 /// <param name="inner">Must not follow redirects itself.</param>
-internal sealed class PostRedirectHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
+[Experimental("APINTERNAL")]
+public sealed class PostRedirectHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     private const int MaxRedirects = 10;
 

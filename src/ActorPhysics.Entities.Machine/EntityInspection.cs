@@ -32,7 +32,7 @@ internal static class EntityInspection
     private static PendingWork Describe(OwedItem item) => new()
     {
         Queue = item.Queue,
-        Receiver = Queues.IsOfEntities(item.Queue) ? item.Call.Key : ByteString.Empty,
+        Receiver = OwedQueues.IsOfEntities(item.Queue) ? item.Call.Key : ByteString.Empty,
         Request = item.Call.Message?.Name ?? "",
         Since = item.Since,
         Attempts = item.Attempts,

@@ -13,7 +13,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>What a host needs to run entities. A node without entities creates neither client nor threads. Thread-safe.</summary>
 /// <param name="services">For the entities' constructors; null if the host has none.</param>
 /// <param name="connect">Returns the node's own client. Called once.</param>
-internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? services, Func<ActorPhysicsClient> connect) : IEntityHost
+public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? services, Func<ActorPhysicsClient> connect) : IEntityHost
 {
     private const int InitialShards = 4;
     private const int MaxReplicas = 3;

@@ -11,7 +11,6 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
@@ -39,7 +40,8 @@ public sealed class EntityRef
 
     public override string ToString() => _key.ToStringUtf8();
 
-    internal Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
+    [Experimental("APINTERNAL")]
+    public Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
     {
         Task<TReply> call = SendAsync<TReply>(request, idempotencyKey, cancellation);
         return _transaction is null ? call : _transaction.Calls.Track(call);

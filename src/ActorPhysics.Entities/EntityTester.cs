@@ -4,7 +4,6 @@ using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities;

@@ -32,8 +32,9 @@ public static class DashboardEndpointExtensions
     public static IEndpointConventionBuilder MapActorPhysicsDashboard(this IEndpointRouteBuilder endpoints, ActorPhysicsClient client, string prefix = DefaultPrefix)
     {
         ArgumentNullException.ThrowIfNull(client);
-        var site = new DashboardSite(new ClientSource(client));
-        return Map(endpoints, prefix, (context, path) => ServeAsync(site, context, path, needsRule: client.Options.Tls is not null || client.IsOwnedByNode));
+        var source = new ClientSource(client);
+        var site = new DashboardSite(source);
+        return Map(endpoints, prefix, (context, path) => ServeAsync(site, context, path, needsRule: source.IsPrivileged));
     }
 
     /// <summary>

@@ -2,7 +2,6 @@ using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Backup;
 using Amazon.S3;
 using Amazon.S3.Model;
 

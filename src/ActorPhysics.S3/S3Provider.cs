@@ -1,5 +1,4 @@
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Backup;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;

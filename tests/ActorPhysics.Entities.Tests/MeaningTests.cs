@@ -2,7 +2,6 @@ using System.Reflection;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.CodeAnalysis;

@@ -142,7 +142,7 @@ public sealed class OutboxOperationTests : IDisposable
         }.StartAsync();
         await UntilQueuesAreAsync(cluster, "$entity 0/5, $timers 1/0");
         Assert.Contains("1 timer(s) are due, and the oldest is", await cluster.SucceedsAsync("health", "--strict"), StringComparison.Ordinal);
-        Assert.Contains(1.0, Gauge("actorphysics.queue.pending", Queues.Timers));
+        Assert.Contains(1.0, Gauge("actorphysics.queue.pending", OwedQueues.Timers));
 
         CliResult requeue = await cluster.RunAsync("outbox", "requeue", "--all");
         Assert.Equal(1, requeue.ExitCode);
@@ -168,7 +168,7 @@ public sealed class OutboxOperationTests : IDisposable
         {
             var origin = new Coordinate(new GroupId(1), ConfigEpoch.Founding, new LeaderEpoch(1), new LogIndex(1));
             var id = new EffectId(new GroupIncarnation(7), origin, default, number);
-            return new OutboundEffect(id, Queues.Messages, orderingKey, default, default, null);
+            return new OutboundEffect(id, OwedQueues.Messages, orderingKey, default, default, null);
         }
     }
 

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Serialization;

@@ -3,7 +3,6 @@ using System.Buffers.Binary;
 using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;

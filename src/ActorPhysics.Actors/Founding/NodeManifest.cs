@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Actors.Founding;
 
 /// <param name="IsFounder">Whether the node is one of the group's founding members.</param>
-internal sealed record ManifestGroup(GroupId Id, string Name, bool IsFounder, bool IsByzantine = false);
+[Experimental("APINTERNAL")]
+public sealed record ManifestGroup(GroupId Id, string Name, bool IsFounder, bool IsByzantine = false);
 
 /// <summary>
 /// The settings that decide which stored data a node opens, as of its last successful start. A replica cannot notice an edit that keeps it from
@@ -12,7 +14,8 @@ internal sealed record ManifestGroup(GroupId Id, string Name, bool IsFounder, bo
 /// </summary>
 /// <param name="ConfigGroup">The last config group that was named; <c>default</c> when none ever was.</param>
 /// <param name="SnapshotStore">A hash of the snapshot store's settings; 0 where snapshots always lie beside the journal.</param>
-internal sealed record NodeManifest(string Cluster, NodeId Node, GroupId ConfigGroup, ImmutableArray<ManifestGroup> Groups, uint SnapshotStore = 0)
+[Experimental("APINTERNAL")]
+public sealed record NodeManifest(string Cluster, NodeId Node, GroupId ConfigGroup, ImmutableArray<ManifestGroup> Groups, uint SnapshotStore = 0)
 {
     private const byte Version = 1;
 

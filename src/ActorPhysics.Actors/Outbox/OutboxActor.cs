@@ -155,10 +155,10 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
     private void ReportFailures(OutboxMail message)
     {
         // The node's carrier reports the attempts that go to other systems.
-        if (message is CarriedMail { Result: var result, Owed.Effect: { Destination: Queues.Messages } effect }
+        if (message is CarriedMail { Result: var result, Owed.Effect: { Destination: OwedQueues.Messages } effect }
             && result.Outcome != DeliveryOutcome.Delivered)
         {
-            _host.Failures?.Report($"Delivery to '{Queues.Of(effect)}'", result.Outcome.ToString(), $"{effect.Id}: {result.Reason}", result.Fault);
+            _host.Failures?.Report($"Delivery to '{OwedQueues.Of(effect)}'", result.Outcome.ToString(), $"{effect.Id}: {result.Reason}", result.Fault);
         }
 
         foreach (EffectId id in message is ToldMail told ? told.GivenUp : [])
@@ -166,7 +166,7 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
             // A group with too many dead letters takes no more.
             if (_replica.Outbox.Dead.TryGetValue(id, out DeadEffect? dead))
             {
-                _host.Failures?.ReportGivenUp(Queues.Of(dead.Effect), $"{id} after {dead.Attempts} attempt(s): {dead.Reason}");
+                _host.Failures?.ReportGivenUp(OwedQueues.Of(dead.Effect), $"{id} after {dead.Attempts} attempt(s): {dead.Reason}");
             }
         }
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
@@ -7,7 +8,8 @@ namespace ActorPhysics.Actors.Platform;
 /// A lock on a folder, taken through a file in it (docs/design/journal.md). It ends with the process, and child processes do not inherit it. On Unix, .NET turns
 /// <see cref="FileShare"/> into <c>flock</c>, but ignores its errors and skips it under <c>DOTNET_SYSTEM_IO_DISABLEFILELOCKING</c>, so this class makes that call itself.
 /// </summary>
-internal sealed class FileLock : IDisposable
+[Experimental("APINTERNAL")]
+public sealed class FileLock : IDisposable
 {
     private const int Shared = 1;
     private const int Exclusive = 2;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
@@ -7,10 +8,12 @@ namespace ActorPhysics.Actors.Platform;
 /// An fsync failed, and the kernel may have dropped the data. Its HResult is not the system's error code, so that no caller takes
 /// ENOSPC from an fsync for a full disk and tries again.
 /// </summary>
-internal sealed class FsyncException(string message, Exception? cause = null) : IOException(message, cause);
+[Experimental("APINTERNAL")]
+public sealed class FsyncException(string message, Exception? cause = null) : IOException(message, cause);
 
 /// <summary>Makes files and folders durable by calling the system directly: .NET's flush methods can return normally after a failed fsync.</summary>
-internal static class FileSync
+[Experimental("APINTERNAL")]
+public static class FileSync
 {
     private const int Interrupted = 4;
     private const int InvalidArgument = 22;
@@ -42,7 +45,7 @@ internal static class FileSync
     }
 
     /// <summary>Not for Windows.</summary>
-    public static SafeFileHandle OpenFolder(string folder)
+    internal static SafeFileHandle OpenFolder(string folder)
     {
         int descriptor = -1;
         int error = ErrorOf(folder, path => descriptor = Open(path, ReadOnlyCloseOnExec));

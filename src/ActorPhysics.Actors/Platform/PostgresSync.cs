@@ -1,7 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Actors.Platform;
 
 /// <summary>What it takes for PostgreSQL's answer to a COMMIT to mean that the commit is durable (docs/design/postgresql.md).</summary>
-internal static class PostgresSync
+[Experimental("APINTERNAL")]
+public static class PostgresSync
 {
     /// <summary>
     /// A select list to run inside the transaction, so that it also holds behind a transaction pooler. It raises <c>synchronous_commit = off</c> and keeps every other

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Actors.Platform;
 
@@ -7,7 +8,8 @@ namespace ActorPhysics.Actors.Platform;
 /// checkpoint. So this class syncs the folders and runs the checkpoints, and refuses all further use once one has failed. Thread-safe.
 /// </summary>
 /// <param name="isIoError">Whether an exception of the provider stands for SQLITE_IOERR.</param>
-internal sealed class SqliteSync(Func<DbException, bool> isIoError)
+[Experimental("APINTERNAL")]
+public sealed class SqliteSync(Func<DbException, bool> isIoError)
 {
     /// <summary>A longer write-ahead log is due for a checkpoint, after which SQLite cuts it back to this length.</summary>
     private const long LogLimitBytes = 4_200_000;

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -21,7 +22,8 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>The longest <see cref="DeliveryResult.Answer"/> that is of use; 0 if nobody reads it.</summary>
     internal int MaxAnswerBytes { get; init; }
 
-    internal bool WantsAnswer() => MaxAnswerBytes != 0;
+    [Experimental("APINTERNAL")]
+    public bool WantsAnswer() => MaxAnswerBytes != 0;
 
     /// <summary>What an entity has asked for; null for the effect of a state machine.</summary>
     internal TypedRequest? Request { get; init; }

@@ -1,7 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Actors.Ports;
 
 /// <summary>A journal whose streams need not fit in memory. Both methods block, and may be called on any thread but the journal's.</summary>
-internal interface IReadableJournal : IJournal
+[Experimental("APINTERNAL")]
+public interface IReadableJournal : IJournal
 {
     /// <summary>As <see cref="IJournal.Replay"/>, but hands over the records one by one and keeps none.</summary>
     JournalEnd Replay(JournalStreamId stream, Action<ReplayedRecord> visit);
@@ -12,19 +15,21 @@ internal interface IReadableJournal : IJournal
 }
 
 /// <summary>A <see cref="JournalReplay"/> without its records.</summary>
-internal sealed record JournalEnd(JournalStreamId Stream, JournalSequence DeletedThrough, JournalSequence Next, JournalVerdict Verdict, LatestGuarded Guarded);
+[Experimental("APINTERNAL")]
+public sealed record JournalEnd(JournalStreamId Stream, JournalSequence DeletedThrough, JournalSequence Next, JournalVerdict Verdict, LatestGuarded Guarded);
 
 /// <summary>The journal's database did not answer a read.</summary>
 internal sealed class JournalUnavailableException(string message, Exception? cause = null) : IOException(message, cause);
 
 /// <summary>Converts between the two forms of replay.</summary>
-internal static class JournalReplays
+[Experimental("APINTERNAL")]
+public static class JournalReplays
 {
     /// <summary>Replays any journal, in bounded memory if it can.</summary>
-    public static JournalEnd ReplayEach(this IJournal journal, JournalStreamId stream, Action<ReplayedRecord> visit) =>
+    internal static JournalEnd ReplayEach(this IJournal journal, JournalStreamId stream, Action<ReplayedRecord> visit) =>
         journal is IReadableJournal readable ? readable.Replay(stream, visit) : journal.Replay(stream).Visit(visit);
 
-    public static JournalEnd Visit(this JournalReplay replay, Action<ReplayedRecord> visit)
+    internal static JournalEnd Visit(this JournalReplay replay, Action<ReplayedRecord> visit)
     {
         foreach (ReplayedRecord record in replay.Records)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 
@@ -46,7 +47,8 @@ internal sealed class SnapshotOutput(ISnapshotWriter writer, Action? rest = null
 }
 
 /// <summary>A snapshot as a stream from its beginning. It does not own the reader.</summary>
-internal sealed class SnapshotInput(ISnapshotReader reader) : Stream, IKeepableStream
+[Experimental("APINTERNAL")]
+public sealed class SnapshotInput(ISnapshotReader reader) : Stream, IKeepableStream
 {
     // Readers verify whole chunks: what restores in small pieces should not pay for one each time.
     private const int BufferBytes = 256 * 1024;

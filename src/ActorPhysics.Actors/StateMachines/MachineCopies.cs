@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core;
 using ActorPhysics.Serialization;
 

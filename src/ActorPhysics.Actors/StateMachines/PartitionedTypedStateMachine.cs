@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;

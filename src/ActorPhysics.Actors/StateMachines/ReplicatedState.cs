@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Captures;
@@ -355,7 +356,8 @@ public sealed class ReplicatedState
     }
 
     /// <summary>Deletes the working files of a state that is no longer used. It does not block.</summary>
-    internal void Close() => Database?.Close();
+    [Experimental("APINTERNAL")]
+    public void Close() => Database?.Close();
 
     private void RequireNext(Coordinate at)
     {

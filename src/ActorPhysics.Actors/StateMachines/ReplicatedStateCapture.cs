@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.Stores;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.Stores;
@@ -28,7 +28,8 @@ namespace ActorPhysics.Actors.StateMachines;
 /// neither a machine that reads too far nor one that stops too early goes unnoticed. In a checkpoint the machine and the parcels have no
 /// chunks: they are in its other files. The mark is a <see cref="StrictMark"/>.
 /// </summary>
-internal static class ReplicatedStateFormat
+[Experimental("APINTERNAL")]
+public static class ReplicatedStateFormat
 {
     /// <summary>How much <see cref="Peek"/> and <see cref="PeekMachine"/> need at most.</summary>
     public const int PeekBytes = NameOffset + 64;
@@ -46,7 +47,7 @@ internal static class ReplicatedStateFormat
 
     private static ReadOnlySpan<byte> Magic => "APSTATE\0"u8;
 
-    public static StateHash Write(ReplicatedStateCapture capture, Stream output, bool isCheckpoint = false)
+    internal static StateHash Write(ReplicatedStateCapture capture, Stream output, bool isCheckpoint = false)
     {
         var hashed = new HashingWriter(output);
         hashed.Write(Magic);
@@ -83,8 +84,10 @@ internal static class ReplicatedStateFormat
         void WriteStored(Action<Stream> write) => WriteChunks(hashed, isCheckpoint ? static _ => { } : write);
     }
 
+    public static bool IsCheckpoint(ReadOnlySpan<byte> head) => CheckpointManifest.HasMagic(head);
+
     /// <param name="mark">For a snapshot whose mark is kept outside of it.</param>
-    public static ReplicatedState Read(
+    internal static ReplicatedState Read(
         StateMachineDefinition definition, Stream snapshot, out ReadOnlyMemory<byte> configuration, Checkpoint? checkpoint = null, StrictMark? mark = null)
     {
         var hashed = new HashingReader(snapshot);
@@ -180,11 +183,11 @@ internal static class ReplicatedStateFormat
     }
 
     /// <summary>The position and digest at the start of a state, unchecked; null if the bytes start none.</summary>
-    public static (Coordinate Applied, StateDigest Digest)? Peek(ReadOnlySpan<byte> start) =>
+    internal static (Coordinate Applied, StateDigest Digest)? Peek(ReadOnlySpan<byte> start) =>
         start.Length >= NameOffset && start.StartsWith(Magic) ? PositionIn(start[(NameOffset - HeaderFixedBytes)..]) : null;
 
     /// <summary>The machine's name at the start of a state, unchecked; null if the bytes hold none.</summary>
-    public static string? PeekMachine(ReadOnlySpan<byte> start) =>
+    internal static string? PeekMachine(ReadOnlySpan<byte> start) =>
         Peek(start) is not null && 16L + BinaryPrimitives.ReadUInt32LittleEndian(start[12..]) is >= NameOffset and var end && end <= start.Length
             ? Encoding.UTF8.GetString(start[NameOffset..(int)end])
             : null;

@@ -1,7 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Ownership;

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;

@@ -1,7 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Actors.Stores;
 
 /// <summary>The embedded database that the package ActorPhysics.RocksDb supplies.</summary>
-internal interface IStoreEngine
+[Experimental("APINTERNAL")]
+public interface IStoreEngine
 {
     /// <summary>Why it cannot run in this process; null if it can.</summary>
     string? Obstacle { get; }
@@ -17,7 +20,8 @@ internal interface IStoreEngine
 /// Ordered tables, of which only checkpoints are durable. Callable from any thread. A failure is an <see cref="IOException"/>, and use after disposal an
 /// <see cref="ObjectDisposedException"/>.
 /// </summary>
-internal interface IEmbeddedDatabase : IDisposable
+[Experimental("APINTERNAL")]
+public interface IEmbeddedDatabase : IDisposable
 {
     /// <summary>Pins the present contents for reading, until the result is disposed or collected.</summary>
     IDisposable Pin();

@@ -1,6 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Actors.Stores;
 
-internal readonly record struct StoreEntry(byte[] Key, byte[] Value);
+[Experimental("APINTERNAL")]
+public readonly record struct StoreEntry(byte[] Key, byte[] Value);
 
 /// <summary>Ordered entries on disk, beneath the recent writes of a <see cref="StateMachines.StateStore"/>.</summary>
 internal interface IStoreView
@@ -27,7 +30,8 @@ internal interface IStoreTable : IStoreView
 }
 
 /// <summary>Valid during one <see cref="IStoreTable.Write"/>. It copies what it is given.</summary>
-internal interface IStoreWriter
+[Experimental("APINTERNAL")]
+public interface IStoreWriter
 {
     void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 

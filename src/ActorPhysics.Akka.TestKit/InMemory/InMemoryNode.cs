@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Nodes;
 using Akka.Actor;
 using Akka.Hosting;

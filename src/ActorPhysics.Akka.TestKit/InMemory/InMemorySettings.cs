@@ -1,5 +1,5 @@
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Runtime;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Hosting;

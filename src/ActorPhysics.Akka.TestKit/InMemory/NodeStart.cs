@@ -1,15 +1,11 @@
 using System.Diagnostics;
-using System.Globalization;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Protos.Entities;
-using Google.Protobuf;
 
 namespace ActorPhysics.Akka.Testing.InMemory;
 
@@ -45,7 +41,7 @@ internal sealed class NodeStart
 
     private Health Hurry(NodeCore core)
     {
-        if (core.DeclaredSpaces.Problems.Any() && core.Replicas.Find(core.Options.Config.Group) is { Leading: not null } config)
+        if (core.DeclaredSpaces.HasProblems && core.Replicas.Find(core.Options.Config.Group) is { Leading: not null } config)
         {
             core.Reporter?.Nudge();
             foreach (SpaceSetting space in core.DeclaredSpaces.ToCreate.Where(space => _ordered.Add(space.Name)))

@@ -1,9 +1,8 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Effects;
-using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Runtime;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -63,7 +62,7 @@ internal sealed partial class ParityCheck(IServiceProvider services, PhysicsSetu
         foreach (string name in machinesOnDisk)
         {
             if (application.Machines.TryGet(name, out StateMachineDefinition? machine)
-                && (machine.ObstacleToDisk() ?? NodeStore.Obstacle) is { } obstacle)
+                && TestAccess.ObstacleToDisk(machine) is { } obstacle)
             {
                 yield return $"storage = disk is not possible for '{name}', because {obstacle}.";
             }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using ActorPhysics.Akka.Persistence;
@@ -12,11 +13,12 @@ using Microsoft.Extensions.DependencyInjection;
 namespace ActorPhysics.Akka.Configuration;
 
 /// <summary>Keeps a start that an operator must mend apart from one that fails by a bug, and from those who would print its stack trace.</summary>
-internal static class StartRefusals
+[Experimental("APINTERNAL")]
+public static class StartRefusals
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
 
-    public static bool Is(Exception fault) =>
+    internal static bool Is(Exception fault) =>
         fault is PhysicsConfigurationException or JournalUnfitException or NodeStartException or StorageException or TransportConfigurationException;
 
     /// <summary>Call it before the actor system is created. The task completes only if the node refuses within Akka's hosted service.</summary>

@@ -5,7 +5,6 @@ using System.Reflection;
 using System.Text;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Handshake;
-using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Akka.Machines;
 

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.Serialization;
 using System.Text.RegularExpressions;
@@ -12,7 +13,8 @@ using Microsoft.Data.Sqlite;
 namespace ActorPhysics.Akka.Persistence;
 
 /// <summary>Reads the replicas in a SQLite file of Akka.Persistence.Sql for verification, without an actor system. Tables may have any name; columns have the default names.</summary>
-internal sealed partial class DatabaseCopy(SqliteConnection connection, string path)
+[Experimental("APINTERNAL")]
+public sealed partial class DatabaseCopy(SqliteConnection connection, string path)
 {
     /// <summary>False if the file is intact and holds no replica.</summary>
     public static bool TryAdd(StoredData data, string path)
@@ -37,13 +39,13 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
     }
 
     /// <summary>The replica that a persistence id belongs to, if any.</summary>
-    public static JournalStreamId? ReplicaOf(string persistenceId) => ReplicaIdPattern().Match(persistenceId) is { Success: true } id
+    internal static JournalStreamId? ReplicaOf(string persistenceId) => ReplicaIdPattern().Match(persistenceId) is { Success: true } id
         ? new JournalStreamId(new GroupId(NumberIn(id, "group")), new ReplicaId(NumberIn(id, "replica")))
         : null;
 
     /// <summary>Follows the rules of <see cref="StreamHistory"/> without keeping the records. Returns the damage, if any.</summary>
     /// <param name="events">Visits the events of one manifest after a sequence number, in order.</param>
-    public static string? ReadRecords(Action<string, long, Action<StreamEvent>> events, Action<ReadOnlyMemory<byte>> take)
+    internal static string? ReadRecords(Action<string, long, Action<StreamEvent>> events, Action<ReadOnlyMemory<byte>> take)
     {
         (JournalSequence read, long voidThrough, string? damage) = (JournalSequence.Zero, 0, null);
         try

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Verification;
@@ -5,7 +6,8 @@ using ActorPhysics.Hosting.Verification;
 namespace ActorPhysics.Akka.Wal;
 
 /// <summary>Reads the folder of the write-ahead log plugin for verification, without an actor system.</summary>
-internal static class WalCopy
+[Experimental("APINTERNAL")]
+public static class WalCopy
 {
     public static void Add(StoredData data, string folder)
     {

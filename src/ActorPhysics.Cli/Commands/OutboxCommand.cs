@@ -76,7 +76,7 @@ internal static class OutboxCommand
         foreach (QueueStatus queue in page.Queues)
         {
             string age = queue.Oldest is null ? "" : $" (the oldest for {(long)queue.AgeAt(now).TotalSeconds} s)";
-            string waiting = queue.Name == Queues.Timers ? "late" : "pending";
+            string waiting = queue.Name == OwedQueues.Timers ? "late" : "pending";
             Console.WriteLine($"queue {queue.Name}: {queue.Pending} {waiting}{age}, {queue.Dead} dead{(queue.IsPaused ? ", paused" : "")}");
         }
 
@@ -84,7 +84,7 @@ internal static class OutboxCommand
         {
             string from = dead.Effect.Owner is { } owner ? $" from {owner}" : "";
             Console.WriteLine(TerminalText.Escape(
-                $"{dead.Effect.Id}  to {Queues.Of(dead.Effect)}{from}, given up {Show(dead.GivenUpAt)} "
+                $"{dead.Effect.Id}  to {OwedQueues.Of(dead.Effect)}{from}, given up {Show(dead.GivenUpAt)} "
                 + $"after {dead.Attempts} attempts: {dead.Reason}"));
         }
 
@@ -114,7 +114,7 @@ internal static class OutboxCommand
     {
         ["id"] = dead.Effect.Id.ToString(),
         ["destination"] = dead.Effect.Destination,
-        ["queue"] = Queues.Of(dead.Effect),
+        ["queue"] = OwedQueues.Of(dead.Effect),
         ["owner"] = dead.Effect.Owner?.ToString(),
         ["orderingKey"] = dead.Effect.OrderingKey,
         ["emitted"] = Show(dead.Effect.EmittedAt),
@@ -127,7 +127,7 @@ internal static class OutboxCommand
     {
         ["id"] = owed.Effect.Id.ToString(),
         ["destination"] = owed.Effect.Destination,
-        ["queue"] = Queues.Of(owed.Effect),
+        ["queue"] = OwedQueues.Of(owed.Effect),
         ["owner"] = owed.Effect.Owner?.ToString(),
         ["orderingKey"] = owed.Effect.OrderingKey,
         ["emitted"] = Show(owed.Effect.EmittedAt),

@@ -30,7 +30,7 @@ internal static class PauseCommands
         command.SetAction(async (parsed, cancellation) =>
         {
             bool[] choices = [parsed.GetValue(destination) is not null, parsed.GetValue(timers), parsed.GetValue(all)];
-            var control = new SetPaused(parsed.GetValue(timers) ? Queues.Timers : parsed.GetValue(destination), isPause);
+            var control = new SetPaused(parsed.GetValue(timers) ? OwedQueues.Timers : parsed.GetValue(destination), isPause);
 
             // A shell turns an unquoted $timers into nothing, which must not mean everything.
             if ((choices.Count(isGiven => isGiven) != 1 ? "give exactly one of a destination, --timers and --all" : control.Mistake) is { } mistake)
@@ -92,7 +92,7 @@ internal static class PauseCommands
 
         // Groups learn the names of destinations only from their effects, so a misspelt one cannot be refused.
         bool isOwedAnything = pages.SelectMany(page => page.Queues).Any(queue => queue.Name == control.Queue && queue.Pending + queue.Dead > 0);
-        if (control is { IsPaused: true, Queue: not (null or Queues.Timers) } && !isOwedAnything)
+        if (control is { IsPaused: true, Queue: not (null or OwedQueues.Timers) } && !isOwedAnything)
         {
             Console.WriteLine($"Nothing is owed to {what} now. Check the name if you expected otherwise.");
         }

@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;

@@ -1,6 +1,5 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;

@@ -38,7 +38,7 @@ public sealed class MembershipPlanner(Func<MembershipView, PlanningResult> work)
         }
 
         Member joining = Joining(view, node, role);
-        QuorumRule? rule = role == MemberRole.Learner ? end.Quorums : QuorumArithmetic.TryAdd(end.Quorums, joining.Replica);
+        QuorumRule? rule = role == MemberRole.Learner ? end.Quorums : QuorumResizing.TryAdd(end.Quorums, joining.Replica);
         return Planned(view, end, end.Members.Add(joining), rule);
     });
 
@@ -51,7 +51,7 @@ public sealed class MembershipPlanner(Func<MembershipView, PlanningResult> work)
             return Planned(view, end);
         }
 
-        QuorumRule? rule = member.Votes ? QuorumArithmetic.TryRemove(end.Quorums, member.Replica) : end.Quorums;
+        QuorumRule? rule = member.Votes ? QuorumResizing.TryRemove(end.Quorums, member.Replica) : end.Quorums;
         return Planned(view, end, end.Members.Remove(member), rule);
     });
 
@@ -73,7 +73,7 @@ public sealed class MembershipPlanner(Func<MembershipView, PlanningResult> work)
         }
 
         Member joining = Joining(view, node, former.Role);
-        QuorumRule rule = former.Votes ? QuorumArithmetic.Replace(end.Quorums, former.Replica, joining.Replica) : end.Quorums;
+        QuorumRule rule = former.Votes ? QuorumResizing.Replace(end.Quorums, former.Replica, joining.Replica) : end.Quorums;
         return Planned(view, end, end.Members.Remove(former).Add(joining), rule);
     });
 
@@ -87,7 +87,7 @@ public sealed class MembershipPlanner(Func<MembershipView, PlanningResult> work)
             { Role: MemberRole.Witness } => PlanningResult.Refused($"{node} holds a witness, which has no state to serve with; replace it"),
             { Role: MemberRole.Voter } => Planned(view, end),
             { } learner => Planned(
-                view, end, end.Members.Replace(learner, learner with { Role = MemberRole.Voter }), QuorumArithmetic.TryAdd(end.Quorums, learner.Replica)),
+                view, end, end.Members.Replace(learner, learner with { Role = MemberRole.Voter }), QuorumResizing.TryAdd(end.Quorums, learner.Replica)),
         };
     });
 
@@ -112,7 +112,7 @@ public sealed class MembershipPlanner(Func<MembershipView, PlanningResult> work)
     private static PlanningResult Planned(MembershipView view, MembershipTarget end) => PlanningResult.Of(new MembershipPlan(view.Configuration, end));
 
     private static PlanningResult Planned(MembershipView view, MembershipTarget end, ImmutableArray<Member> members, QuorumRule? rule) => rule is null
-        ? PlanningResult.Refused(QuorumArithmetic.Undecided(end.Quorums))
+        ? PlanningResult.Refused(QuorumResizing.Undecided(end.Quorums))
         : PlanningResult.Of(new MembershipPlan(view.Configuration, new MembershipTarget(members, rule)));
 
     private static Member? OnNode(MembershipTarget end, NodeId node)

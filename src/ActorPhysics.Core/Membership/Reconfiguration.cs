@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 
@@ -29,7 +30,8 @@ public static class Reconfiguration
     /// The first step of giving a lost member's node, role and weight to a new replica, or null when that cannot begin. Until the change ends
     /// the configuration lists both on that node, although only the new one runs. Swapping the two takes the change back.
     /// </summary>
-    internal static GroupConfiguration? TryReplaceInPlace(GroupConfiguration current, ReplicaId lost, ReplicaId replacement)
+    [Experimental("APINTERNAL")]
+    public static GroupConfiguration? TryReplaceInPlace(GroupConfiguration current, ReplicaId lost, ReplicaId replacement)
     {
         MembershipTarget end = current.Target ?? new MembershipTarget(current.Members, current.Quorums.Rule);
         if (end.Find(lost) is not { } member || end.Find(replacement) is not null)
@@ -39,7 +41,7 @@ public static class Reconfiguration
 
         var target = new MembershipTarget(
             end.Members.Remove(member).Add(member with { Replica = replacement }),
-            member.Votes ? QuorumArithmetic.Replace(end.Quorums, lost, replacement) : end.Quorums);
+            member.Votes ? QuorumResizing.Replace(end.Quorums, lost, replacement) : end.Quorums);
         return TryBegin(current, target, member.Node, out _);
     }
 

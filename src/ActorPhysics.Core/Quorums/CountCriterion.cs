@@ -6,11 +6,9 @@ namespace ActorPhysics.Core.Quorums;
 /// <remarks>Invariant: both sizes lie between 1 and the number of members.</remarks>
 internal sealed class CountCriterion(MemberSet members, int electionSize, int commitSize) : QuorumCriterion
 {
-    public static int MajorityOf(int count) => count / 2 + 1;
-
     public static CountCriterion Majority(MemberSet members)
     {
-        int size = MajorityOf(members.Count);
+        int size = QuorumResizing.MajorityOf(members.Count);
         return new CountCriterion(members, size, size);
     }
 

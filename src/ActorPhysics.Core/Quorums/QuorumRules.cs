@@ -121,7 +121,7 @@ internal static class QuorumRules
 
     private static CountCriterion AnyOneCommits(MemberSet all) => new(all, electionSize: all.Count, commitSize: 1);
 
-    private static int ByzantineSize(int voters, int faults) => CountCriterion.MajorityOf(voters + faults);
+    private static int ByzantineSize(int voters, int faults) => QuorumResizing.MajorityOf(voters + faults);
 
     private static DomainCriterion CompileDomains(FailureDomainRule rule, ImmutableArray<ReplicaId> members)
     {
@@ -139,7 +139,7 @@ internal static class QuorumRules
             domains.Add(CountCriterion.Majority(inside));
         }
 
-        int majority = CountCriterion.MajorityOf(domains.Count);
+        int majority = QuorumResizing.MajorityOf(domains.Count);
         return new DomainCriterion([.. domains], rule.ElectionDomains ?? majority, rule.CommitDomains ?? majority);
     }
 

@@ -5,7 +5,6 @@ using System.Text;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Outbox;
 using Microsoft.AspNetCore.Http;
 

@@ -4,7 +4,6 @@ using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;

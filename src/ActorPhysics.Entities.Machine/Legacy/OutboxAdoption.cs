@@ -25,7 +25,7 @@ internal static class OutboxAdoption
             }
 
             item.Attempts = dead.Attempts;
-            var end = new Settlement { Kind = SettlementKind.Dead, Reason = dead.Reason, IsInDoubt = item.Queue == Queues.Messages };
+            var end = new Settlement { Kind = SettlementKind.Dead, Reason = dead.Reason, IsInDoubt = item.Queue == OwedQueues.Messages };
             if (item.Call.Origin is null)
             {
                 DeadLetters.Add(tables, OwnerOf(dead.Effect, item), item, end, dead.GivenUpAt);
@@ -53,7 +53,7 @@ internal static class OutboxAdoption
         return new OwedItem
         {
             Id = EffectIds.Encode(effect.Id),
-            Queue = Queues.Of(effect),
+            Queue = OwedQueues.Of(effect),
             Call = call,
             Since = call.NotBefore != 0 ? call.NotBefore : effect.EmittedAt.UnixMilliseconds,
             SentAt = effect.EmittedAt.UnixMilliseconds,

@@ -39,7 +39,7 @@ internal sealed class OutboxWorkFeature : Feature
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
             TimerRow timer = TimerRows.FindDue(tables, due);
             TimerRows.MarkFired(tables, entity, timer);
-            fired.Add((new SpaceKey([.. entity]), new EmittedEffect(Queues.Messages, "", TimerRows.CallOf(entity, timer).ToByteArray())));
+            fired.Add((new SpaceKey([.. entity]), new EmittedEffect(OwedQueues.Messages, "", TimerRows.CallOf(entity, timer).ToByteArray())));
         }
 
         tables.Save();

@@ -28,7 +28,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private bool _isRetryNext;
 
     /// <summary>Null for another system, which has a time-out instead.</summary>
-    private SlowAttempts? Slow => Queues.IsOfEntities(name) ? field ??= new SlowAttempts(_throttle) : null;
+    private SlowAttempts? Slow => OwedQueues.IsOfEntities(name) ? field ??= new SlowAttempts(_throttle) : null;
 
     public void ReadFromStart() => _readers = CreateReaders(name);
 
@@ -79,9 +79,9 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private MonotonicTime Begin(ShardView view, List<Attempt> begun)
     {
         int slots = _throttle.Policy.MostInFlight;
-        if (view.HasClients && Queues.IsOfEntities(name))
+        if (view.HasClients && OwedQueues.IsOfEntities(name))
         {
-            slots = Math.Max(1, slots / (name == Queues.Timers ? TimersBesideClients : MessagesBesideClients));
+            slots = Math.Max(1, slots / (name == OwedQueues.Timers ? TimersBesideClients : MessagesBesideClients));
         }
 
         while (_unsettled < MaxUnsettled && _throttle.InFlight < slots)

@@ -188,7 +188,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     private void Begin(Term term, Attempt attempt)
     {
-        if (Queues.IsOfEntities(attempt.Item.Queue))
+        if (OwedQueues.IsOfEntities(attempt.Item.Queue))
         {
             _ = DeliverAsync(term, attempt);
         }

@@ -58,8 +58,8 @@ internal sealed class OwedWorkSurvey
         string owner = Encoding.UTF8.GetString(EntityKeys.EntityOf(lane.Span));
         return item.Queue switch
         {
-            Queues.Timers => $"The timer '{item.Call.Origin?.Timer}' of {owner} is not handled yet.",
-            Queues.Messages => $"{item.Call.Message.Name} from {owner} to {item.Call.Key.ToStringUtf8()} is not handled yet.",
+            OwedQueues.Timers => $"The timer '{item.Call.Origin?.Timer}' of {owner} is not handled yet.",
+            OwedQueues.Messages => $"{item.Call.Message.Name} from {owner} to {item.Call.Key.ToStringUtf8()} is not handled yet.",
             _ => $"The call from {owner} to '{item.Queue}' has not ended ({item.Call.Message.Name}).",
         };
     }
@@ -88,7 +88,7 @@ internal sealed class OwedWorkSurvey
 
         _owed.AddRange(replica.Transactions?.Prepared.Select(part => $"The transaction {part.Id.Transaction} has not ended.") ?? []);
         _owed.AddRange(replica.Outbox.Pending.Values.Select(owed => owed.Effect)
-            .Where(effect => !replica.Outbox.Paused.Contains(Queues.Of(effect)))
+            .Where(effect => !replica.Outbox.Paused.Contains(OwedQueues.Of(effect)))
             .Take(MaxLanesOfQueue)
             .Select(effect => $"The effect {effect.Id} of '{group.Name}' has not reached '{effect.Destination}'."));
         if (replica.Engine.State.Machine is ITimedMachine timed && timed.NextDue <= _logTime)

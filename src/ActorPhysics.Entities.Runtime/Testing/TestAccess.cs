@@ -1,9 +1,15 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Client;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>What the simulator and the test host need of the entities' inside.</summary>
-internal static class TestAccess
+public static class TestAccess
 {
     public static EntityClient NewClient(ActorPhysicsClient connection, StateMachineRegistry machines, IServiceProvider? services, int abortsUntilHot)
     {
@@ -18,5 +24,7 @@ internal static class TestAccess
     public static StateStore? StoreOf(IReplicatedStateMachine? machine) => (machine as EntityMachine)?.Tables.Store;
 
     /// <summary>Null for a deliverer that takes all types.</summary>
-    public static IEnumerable<Type>? RequestsOf(IEffectDeliverer? deliverer) => (deliverer as ServiceRoutes)?.Requests;
+    internal static IEnumerable<Type>? RequestsOf(IEffectDeliverer? deliverer) => (deliverer as ServiceRoutes)?.Requests;
+
+    internal static string? ObstacleToDisk(StateMachineDefinition machine) => machine.ObstacleToDisk() ?? NodeStore.Obstacle;
 }

@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using System.Text;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -158,7 +158,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
         Interlocked.Increment(ref _threads);
 
         // Without a context, an async void method would throw its exception on the thread pool.
-        if (SynchronizationContext.Current is null or DeliveryContext && !host.IsSimulated && TaskScheduler.Current == TaskScheduler.Default)
+        if (SynchronizationContext.Current is null or DelivererFlowContext && !host.IsSimulated && TaskScheduler.Current == TaskScheduler.Default)
         {
             SynchronizationContext.SetSynchronizationContext(_poolContext ??= new FlowContext(this, FlowLane.Pool));
         }

@@ -69,7 +69,7 @@ internal sealed class BackupInspection(EntityTypes types)
     private void CheckOwed(string queue, EntityCall call)
     {
         // A timer that has fired still has its row.
-        if (call.Origin is null && (Queues.IsOfEntities(queue) || call.AnswerToken != 0))
+        if (call.Origin is null && (OwedQueues.IsOfEntities(queue) || call.AnswerToken != 0))
         {
             CheckMessage(call.Key, call.Message);
         }

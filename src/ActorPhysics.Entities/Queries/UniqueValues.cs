@@ -6,7 +6,6 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

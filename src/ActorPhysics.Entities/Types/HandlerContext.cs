@@ -185,7 +185,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public void Call(string destination, object request, CallOptions? options)
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (Queues.IsOfEntities(Names.Require(destination, "destination")))
+        if (OwedQueues.IsOfEntities(Names.Require(destination, "destination")))
         {
             throw new ArgumentOutOfRangeException(nameof(destination), $"'{destination}' names a queue of the entities, and no other system.");
         }

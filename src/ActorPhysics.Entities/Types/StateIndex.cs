@@ -1,7 +1,5 @@
 using System.Reflection;
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Serialization;

@@ -1,8 +1,8 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Snapshots;
 using ActorPhysics.Hosting.Storage;
@@ -12,7 +12,8 @@ using Microsoft.Data.Sqlite;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Reads the standalone host's files for verification, and changes none.</summary>
-internal static class FolderCopies
+[Experimental("APINTERNAL")]
+public static class FolderCopies
 {
     /// <summary>Adds a node's data folder, or a journal folder alone; false if it is neither.</summary>
     /// <exception cref="StorageException">A running node uses it, or it cannot be read.</exception>
@@ -52,7 +53,7 @@ internal static class FolderCopies
         using var reader = FileSnapshotReader.TryOpen(PhysicalDisk.Instance.Open(file, DiskAccess.Read), name, verifiesContent: true, out string? damage);
         Span<byte> start = stackalloc byte[ReplicatedStateFormat.PeekBytes];
         start = start[..(reader?.Read(0, start) ?? 0)];
-        if (CheckpointManifest.HasMagic(start))
+        if (ReplicatedStateFormat.IsCheckpoint(start))
         {
             start = ContentOf(reader!);
         }

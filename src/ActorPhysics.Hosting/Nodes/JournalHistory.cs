@@ -1,13 +1,14 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.History;
 using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Hosting.Verification;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Membership;
-using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Journal;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -21,7 +22,8 @@ public static class JournalHistory
     /// <exception cref="StorageException">A folder is in use, or holds no journal that can be read.</exception>
     public static IReadOnlyList<HistoryTree> Read(IEnumerable<string> dataFolders) => Read(dataFolders, skipByzantine: static _ => { });
 
-    internal static IReadOnlyList<HistoryTree> Read(IEnumerable<string> dataFolders, Action<JournalStreamId> skipByzantine)
+    [Experimental("APINTERNAL")]
+    public static IReadOnlyList<HistoryTree> Read(IEnumerable<string> dataFolders, Action<JournalStreamId> skipByzantine)
     {
         ArgumentNullException.ThrowIfNull(dataFolders);
         var sightings = new SortedDictionary<GroupId, List<Sighting>>();
@@ -29,7 +31,7 @@ public static class JournalHistory
         {
             foreach (JournalReplay replay in NodeStorage.Inspect(folder).Where(replay => !CausalSpaceRecord.IsCausal(replay.Stream.Group)))
             {
-                if (replay.Records is [var first, ..] && BftCodec.DecodeRecord(first.Payload.Span) is not null)
+                if (StoredData.IsByzantine(replay))
                 {
                     skipByzantine(replay.Stream);
                     continue;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
@@ -10,15 +11,16 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>A node's data folder, taken for this process alone, with its journal and its snapshots.</summary>
-internal sealed class NodeStorage : IDisposable
+[Experimental("APINTERNAL")]
+public sealed class NodeStorage : IDisposable
 {
-    public const string JournalFolder = "journal";
-    public const string SnapshotFolder = "snapshots";
-    public const string StoreFolder = "store";
-    public const string BirthFolder = "births";
+    internal const string JournalFolder = "journal";
+    internal const string SnapshotFolder = "snapshots";
+    internal const string StoreFolder = "store";
+    internal const string BirthFolder = "births";
 
     /// <summary>Takes the place of <see cref="JournalFolder"/> in the Akka.NET host, whose records are different.</summary>
-    public const string EventFolder = "events";
+    internal const string EventFolder = "events";
 
     private const string HostingFolder = "hosting";
     private const string ManifestFolder = "manifest";
@@ -34,16 +36,16 @@ internal sealed class NodeStorage : IDisposable
     }
 
     /// <summary>Which replicas were ordered here, what their groups are, and which are retired.</summary>
-    public FileRegistry Hosting { get; }
+    internal FileRegistry Hosting { get; }
 
     /// <summary>When the folder was this process's.</summary>
-    public MonotonicTime TakenAt => _folder.TakenAt;
+    internal MonotonicTime TakenAt => _folder.TakenAt;
 
-    public IJournal Journal { get; }
-    public ISnapshotStore Snapshots { get; }
+    internal IJournal Journal { get; }
+    internal ISnapshotStore Snapshots { get; }
 
     /// <exception cref="StorageException">The folder is in use, another node's, or damaged; the message says which.</exception>
-    public static NodeStorage Open(NodeOptions options, ILogger logger, IDiskListener? listener)
+    internal static NodeStorage Open(NodeOptions options, ILogger logger, IDiskListener? listener)
     {
         var disk = new PhysicalDisk(listener);
         DataFolder folder = DataFolder.Open(disk, options.Node.DataDir, options.Cluster.Id, options.Node.Id);
@@ -82,7 +84,7 @@ internal sealed class NodeStorage : IDisposable
 
     /// <summary>Reads the journal of a stopped node without changing it.</summary>
     /// <exception cref="StorageException">The folder holds no journal that can be read, or a live process uses it.</exception>
-    public static IReadOnlyList<JournalReplay> Inspect(string dataFolder)
+    internal static IReadOnlyList<JournalReplay> Inspect(string dataFolder)
     {
         string journal = Path.Combine(dataFolder, JournalFolder);
         if (!Directory.Exists(journal))
@@ -101,7 +103,7 @@ internal sealed class NodeStorage : IDisposable
 
     /// <summary>The recoveries that the list of replicas of a stopped node knows of: of each group the last.</summary>
     /// <exception cref="StorageException">The list cannot be read.</exception>
-    public static IReadOnlyList<GroupRecovery> InspectRecoveries(string dataFolder)
+    internal static IReadOnlyList<GroupRecovery> InspectRecoveries(string dataFolder)
     {
         string hosting = Path.Combine(dataFolder, HostingFolder);
         if (!Directory.Exists(hosting))
@@ -123,18 +125,18 @@ internal sealed class NodeStorage : IDisposable
     }
 
     /// <inheritdoc cref="DataFolder.IsUnused"/>
-    public void MarkUnused() => _folder.IsUnused = true;
+    internal void MarkUnused() => _folder.IsUnused = true;
 
-    public ManifestFile ManifestFor(NodeOptions options) => new(_folder.Disk, _folder.Subfolder(ManifestFolder), options);
+    internal ManifestFile ManifestFor(NodeOptions options) => new(_folder.Disk, _folder.Subfolder(ManifestFolder), options);
 
     /// <summary>Whether the replica is known to have run from this folder.</summary>
-    public bool HasRun(JournalStreamId replica) => File.Exists(MarkOf(replica));
+    internal bool HasRun(JournalStreamId replica) => File.Exists(MarkOf(replica));
 
     /// <summary>
     /// Notes, durably, that replicas have run from this folder: in crash-stop that alone tells a restarted replica, whose memory is gone, from a
     /// new one; in crash-recovery it tells a journal that was lost from one that never was.
     /// </summary>
-    public void NoteRuns(params IReadOnlyCollection<JournalStreamId> replicas)
+    internal void NoteRuns(params IReadOnlyCollection<JournalStreamId> replicas)
     {
         foreach (JournalStreamId replica in replicas)
         {
@@ -174,10 +176,10 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
-    public static FileSnapshotStore NewSnapshots(IDisk disk, DataFolder folder, ILogger logger) =>
+    internal static FileSnapshotStore NewSnapshots(IDisk disk, DataFolder folder, ILogger logger) =>
         new(disk, folder.Subfolder(SnapshotFolder), FileSnapshotStore.DefaultChunkBytes, logger);
 
-    public static WriteAheadJournalOptions OptionsOf(JournalSettings settings) => new()
+    internal static WriteAheadJournalOptions OptionsOf(JournalSettings settings) => new()
     {
         SegmentBytes = settings.SegmentBytes,
         ReserveBytes = settings.DiskReserveBytes,

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard.Application;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
@@ -42,7 +43,7 @@ internal sealed class ClusterPoll
                     where replica is { IsLocal: true, Role: not ReplicaRole.Retired }
                     orderby status.Group, status.ConfigEpoch descending, status.LeaderEpoch descending, replica.Role != ReplicaRole.Leader, replica.Applied descending
                     select new PolledReplica(answer, status, replica)).ToLookup(replica => replica.Group.Group);
-        _causal = CausalSpaceStatus.Of(nodes.Where(node => node.Causal is not null).Select(node => new CausalAnswer(default, node.Causal, Failure: null)));
+        _causal = ClusterSource.CausalSpacesIn(nodes.Select(node => node.Causal));
         _diagnosis = (previous?._diagnosis ?? ClusterDiagnosis.Empty).With(
             new Survey(started, ended, [.. nodes.Select(node => node.Status).OfType<NodeStatus>()]) { ExpectedGroups = [.. expected.Select(group => group.Group)] });
         GroupRow[] groups =

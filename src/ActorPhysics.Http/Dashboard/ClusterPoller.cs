@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard.Application;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;

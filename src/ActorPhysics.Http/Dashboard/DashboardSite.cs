@@ -2,6 +2,7 @@ using System.Globalization;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard.Application;
 using Microsoft.AspNetCore.Http;
 

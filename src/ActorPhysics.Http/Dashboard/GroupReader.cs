@@ -6,6 +6,7 @@ using ActorPhysics.Core.History;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Access;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;

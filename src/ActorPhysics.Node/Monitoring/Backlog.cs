@@ -70,7 +70,7 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
     {
         string[] unknown =
         [
-            .. All.Where(queue => queue.Pending + queue.Dead > 0 && !Queues.IsOfEntities(queue.Name))
+            .. All.Where(queue => queue.Pending + queue.Dead > 0 && !OwedQueues.IsOfEntities(queue.Name))
                 .Select(queue => queue.Name).Except(known, StringComparer.Ordinal),
         ];
         return unknown is [] ? null
@@ -84,8 +84,8 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         long seconds = (long)queue.AgeAt(Now).TotalSeconds;
         string facts = queue.Name switch
         {
-            Queues.Timers => $"{queue.Pending} timer(s) are due, and the oldest is {seconds} s late.",
-            Queues.Messages => $"{queue.Pending} message(s) to entities wait, the oldest for {seconds} s.",
+            OwedQueues.Timers => $"{queue.Pending} timer(s) are due, and the oldest is {seconds} s late.",
+            OwedQueues.Messages => $"{queue.Pending} message(s) to entities wait, the oldest for {seconds} s.",
             _ => $"{queue.Pending} item(s) wait for '{queue.Name}', the oldest for {seconds} s.",
         };
         return $"{facts} The node's log names the cause if attempts fail; otherwise the queue's policy may be too tight.";

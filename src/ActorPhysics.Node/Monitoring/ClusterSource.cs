@@ -1,13 +1,14 @@
+using System.Collections.Immutable;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
-namespace ActorPhysics.Http.Dashboard;
+namespace ActorPhysics.Hosting.Monitoring;
 
 /// <summary>How the dashboard reaches the nodes of a cluster.</summary>
 internal abstract class ClusterSource
@@ -24,6 +25,9 @@ internal abstract class ClusterSource
     public static byte[] FollowerRead(byte[] query, ReadOnlyMemory<byte> scope = default) =>
         ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(
             new ReadOperation { Query = query, Scope = scope.Span, Level = ConsistencyLevel.FollowerRead });
+
+    public static ImmutableArray<CausalSpaceStatus> CausalSpacesIn(IEnumerable<Wire.Protos.Causal.InspectReply?> replies) =>
+        CausalSpaceStatus.Of(replies.Where(reply => reply is not null).Select(reply => new CausalAnswer(default, reply, Failure: null)));
 }
 
 /// <summary>Asks over the links of the node in this process.</summary>
@@ -49,6 +53,9 @@ internal sealed class NodeSource(IMonitoredNode local) : ClusterSource
 /// <summary>Asks as a client, with that client's roles.</summary>
 internal sealed class ClientSource(ActorPhysicsClient client) : ClusterSource
 {
+    /// <summary>Whether the client has rights that an anonymous one lacks.</summary>
+    public bool IsPrivileged => client.Options.Tls is not null || client.IsOwnedByNode;
+
     public override async Task<IEnumerable<ClusterNodeStatus>> SeedsAsync() =>
         (await client.SurveyAsync(Timeout, CancellationToken.None).ConfigureAwait(false))
             .Select(report => new ClusterNodeStatus(report.Status?.Node ?? default, report.Address.ToString(), report.Address.ToString()))

@@ -36,6 +36,8 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
 
     public IEnumerable<NodeProblem> Problems => _unseen.Where(space => !_resident.Contains(space.Name)).Select(ProblemOf);
 
+    public bool HasProblems => Problems.Any();
+
     /// <summary>The spaces that this node creates, if they are missing while it leads the config group.</summary>
     public IEnumerable<SpaceSetting> ToCreate => node.Options.Spaces.Where(space => space.Name != node.Options.RefusedSpace?.Name);
 

@@ -14,7 +14,7 @@ internal static partial class NodePolicies
         Dictionary<string, OutboxPolicy> named = Merge(defaults, registered, node.Options.Effects.Policies);
         foreach (string name in named.Keys.Except(node.Destinations, StringComparer.Ordinal))
         {
-            if (node.Options.Node.TakesReplicas && !Queues.IsOfEntities(name))
+            if (node.Options.Node.TakesReplicas && !OwedQueues.IsOfEntities(name))
             {
                 LogUnusedPolicy(node.Logger, name);
             }

@@ -1,10 +1,11 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Journal;
 
 namespace ActorPhysics.Hosting.Verification;
@@ -44,21 +45,22 @@ internal sealed record StoredState(string Source, ReplicaId Replica, Coordinate 
 }
 
 /// <summary>The copies to verify. Each host adds what it stores.</summary>
-internal sealed class StoredData : IDisposable
+[Experimental("APINTERNAL")]
+public sealed class StoredData : IDisposable
 {
     private readonly Stack<Action> _closers = new();
 
-    public List<StoredJournal> Journals { get; } = [];
+    internal List<StoredJournal> Journals { get; } = [];
 
-    public List<StoredState> States { get; } = [];
+    internal List<StoredState> States { get; } = [];
 
     /// <summary>Damage that belongs to no single replica.</summary>
-    public List<Contradiction> Damage { get; } = [];
+    internal List<Contradiction> Damage { get; } = [];
 
-    public void OnDispose(Action close) => _closers.Push(close);
+    internal void OnDispose(Action close) => _closers.Push(close);
 
     /// <summary>A group's replica always has records. A causal replica is not held to that.</summary>
-    public void NoteSnapshotWithoutJournal(string source, JournalStreamId stream)
+    internal void NoteSnapshotWithoutJournal(string source, JournalStreamId stream)
     {
         if (!CausalSpaceRecord.IsCausal(stream.Group))
         {
@@ -67,7 +69,7 @@ internal sealed class StoredData : IDisposable
     }
 
     /// <summary>Adds the file if it is a backup.</summary>
-    public bool TryAddBackup(string path)
+    internal bool TryAddBackup(string path)
     {
         using (FileStream file = File.OpenRead(path))
         {
@@ -106,6 +108,9 @@ internal sealed class StoredData : IDisposable
             close();
         }
     }
+
+    internal static bool IsByzantine(JournalReplay journal) =>
+        journal.Records is [var first, ..] && BftCodec.DecodeRecord(first.Payload.Span) is not null;
 
     private sealed class PrefixStream : MemoryStream
     {

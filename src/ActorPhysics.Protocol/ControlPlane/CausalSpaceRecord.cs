@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 
@@ -9,7 +10,8 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// <param name="Version">Rises with every change.</param>
 /// <param name="Leaving">The members that serve no clients, and are removed once they have passed their events on.</param>
 /// <param name="IsRestored">Its replicas start from the backup that the cluster was restored from.</param>
-internal sealed record CausalSpaceRecord(
+[Experimental("APINTERNAL")]
+public sealed record CausalSpaceRecord(
     SpaceId Space, string Name, int Replicas, ulong Version, ImmutableArray<NodeId> Members, ImmutableArray<NodeId> Leaving, bool IsRestored = false)
 {
     private const int GroupBit = 62;
@@ -24,12 +26,12 @@ internal sealed record CausalSpaceRecord(
     public static bool IsCausal(GroupId group) => group.Value >> 32 == 1UL << (GroupBit - 32);
 
     /// <summary>The reason for refusing whatever needs a total order.</summary>
-    public static string LacksOrder(string name) =>
+    internal static string LacksOrder(string name) =>
         $"'{name}' is a causal space: it has no total order, and so no strong reads or writes, compare-and-set, transactions or shards";
 
-    public bool IsServedBy(NodeId node) => Members.Contains(node) && !Leaving.Contains(node);
+    internal bool IsServedBy(NodeId node) => Members.Contains(node) && !Leaving.Contains(node);
 
-    public string WhyNotServedBy(NodeId node) => IsDeleted ? $"'{Name}' was deleted"
+    internal string WhyNotServedBy(NodeId node) => IsDeleted ? $"'{Name}' was deleted"
         : Leaving.Contains(node) ? $"{node} is being removed from '{Name}'"
         : $"{node} was removed from '{Name}' or never was a member; the members are {string.Join(", ", Members)}";
 }

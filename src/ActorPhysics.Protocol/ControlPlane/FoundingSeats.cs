@@ -68,7 +68,7 @@ internal sealed class FoundingSeats
         int members = space.Replicas + space.Witnesses;
         int needed = space.Quorums switch
         {
-            MajorityShape => CountCriterion.MajorityOf(members),
+            MajorityShape => QuorumResizing.MajorityOf(members),
             FlexibleShape flexible => Math.Max(flexible.ElectionSize, flexible.CommitSize),
             AssignedShape assigned => assigned.MinInSync,
             _ => members,

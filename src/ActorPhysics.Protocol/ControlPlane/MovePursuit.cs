@@ -121,7 +121,7 @@ internal sealed class MovePursuit(ControlDesk desk)
     public string? BrokenLinkAfter(PlacementMove move, GroupConfiguration now)
     {
         NodeId[] staying = [.. now.Members.Where(member => member.Votes && member.Node != (move as ReplaceReplica)?.From).Select(member => member.Node)];
-        int needed = now.Quorums.IsAssigned ? now.Quorums.MinInSync : CountCriterion.MajorityOf(staying.Length + 1);
+        int needed = now.Quorums.IsAssigned ? now.Quorums.MinInSync : QuorumResizing.MajorityOf(staying.Length + 1);
         if (MoveTarget.Newcomer(move, now.Members) is not { Role: not MemberRole.Learner } newcomer || needed <= staying.Length)
         {
             return null;

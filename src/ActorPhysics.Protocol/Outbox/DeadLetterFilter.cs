@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 
@@ -32,9 +33,10 @@ public sealed record DeadLetterFilter
 
     private bool MeansAll { get; init; }
 
-    internal bool Matches(DeadEffect dead) =>
+    [Experimental("APINTERNAL")]
+    public bool Matches(DeadEffect dead) =>
         (Ids.IsEmpty || Ids.Contains(dead.Effect.Id))
-        && (Queue is null || Queue == Queues.Of(dead.Effect))
+        && (Queue is null || Queue == OwedQueues.Of(dead.Effect))
         && (KeyPrefix.Length == 0 || (dead.Effect.Owner is { } owner && owner.Bytes.StartsWith(System.Text.Encoding.UTF8.GetBytes(KeyPrefix))))
         && dead.Reason.Contains(Reason, StringComparison.Ordinal)
         && dead.GivenUpAt <= GivenUpBy;

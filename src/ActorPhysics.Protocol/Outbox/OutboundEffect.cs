@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -14,7 +15,8 @@ public sealed record OutboundEffect(
     EffectId Id, string Destination, string OrderingKey, ReadOnlyMemory<byte> Payload, LogTime EmittedAt, SpaceKey? Owner)
 {
     /// <summary>The destination of timers and of messages between entities, which every node delivers.</summary>
-    internal const string EntityDestination = "$entity";
+    [Experimental("APINTERNAL")]
+    public const string EntityDestination = "$entity";
 
     private const int OverheadBytes = 256;
 

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Outbox;
@@ -17,7 +18,7 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
     public string? Mistake => Queue switch
     {
         { Length: 0 or > MaxNameLength } => $"The name of a queue has 1 to {MaxNameLength} characters.",
-        Queues.Messages => "Messages between entities cannot be paused, because they carry the answers to calls.",
+        OwedQueues.Messages => "Messages between entities cannot be paused, because they carry the answers to calls.",
         _ => null,
     };
 
@@ -46,7 +47,8 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
 internal sealed record ChangeDeadLetters(DeadLetterFilter Filter, DeadLetterAction Action, EffectId? After) : OutboxControl;
 
 /// <summary>The numbers are part of the wire format.</summary>
-internal enum DeadLetterAction
+[Experimental("APINTERNAL")]
+public enum DeadLetterAction
 {
     /// <summary>It leaves out the messages that may have taken effect, and whose receipts may have expired.</summary>
     Requeue = 0,
@@ -58,4 +60,5 @@ internal enum DeadLetterAction
 
 /// <param name="InDoubt">How many were left dead, because nobody can tell any more whether they took effect.</param>
 /// <param name="ContinueAfter">Null if every dead letter was looked at.</param>
-internal readonly record struct DeadLetterChange(int Changed, int InDoubt, EffectId? ContinueAfter);
+[Experimental("APINTERNAL")]
+public readonly record struct DeadLetterChange(int Changed, int InDoubt, EffectId? ContinueAfter);

@@ -156,7 +156,7 @@ public sealed class OutboxDispatcher
 
     private void Take(OwedEffect owed, MonotonicTime now)
     {
-        string name = Queues.Of(owed.Effect);
+        string name = OwedQueues.Of(owed.Effect);
         if (!_queues.TryGetValue(name, out ErrandQueue? queue))
         {
             _queues.Add(name, queue = new ErrandQueue(name, new Throttle(name, _policies)));

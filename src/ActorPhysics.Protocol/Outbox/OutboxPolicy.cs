@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.Line.State;
 
 namespace ActorPhysics.Protocol.Outbox;
@@ -83,11 +84,14 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
     /// <summary>The body of a failure as its service's error type, in our own JSON conventions; null if it has none.</summary>
     internal string? Error { get; init; }
 
-    internal static DeliveryResult Thrown(Exception fault) => Failed($"{fault.GetType().Name}: {fault.Message}") with { Fault = fault };
+    [Experimental("APINTERNAL")]
+    public static DeliveryResult Thrown(Exception fault) => Failed($"{fault.GetType().Name}: {fault.Message}") with { Fault = fault };
 
-    internal DeliveryResult WithError(string? error) => this with { Error = error };
+    [Experimental("APINTERNAL")]
+    public DeliveryResult WithError(string? error) => this with { Error = error };
 
-    internal string ErrorOrEmpty() => Error ?? "";
+    [Experimental("APINTERNAL")]
+    public string ErrorOrEmpty() => Error ?? "";
 
     /// <summary>What the deliverer threw, for the log.</summary>
     internal Exception? Fault { get; init; }

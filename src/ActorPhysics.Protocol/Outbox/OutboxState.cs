@@ -189,7 +189,7 @@ public sealed record OutboxState
 
     /// <summary>What waits in the queues here. A queue can appear twice, once for its pending effects and once for its dead letters.</summary>
     internal IEnumerable<QueueStatus> ReadQueues() => ByQueue.Read(Pending).Concat(
-        Dead.Values.CountBy(dead => Queues.Of(dead.Effect), StringComparer.Ordinal)
+        Dead.Values.CountBy(dead => OwedQueues.Of(dead.Effect), StringComparer.Ordinal)
             .Select(dead => new QueueStatus(dead.Key, Pending: 0, dead.Value, Oldest: null)));
 
     /// <summary>Under another number only a delivery counts: an effect that was given up may have been requeued since.</summary>

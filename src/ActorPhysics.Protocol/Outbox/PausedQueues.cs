@@ -12,7 +12,7 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
 
     public bool IsEmpty => !ByDefault && Exceptions.IsEmpty;
 
-    public bool Contains(string queue) => queue != Queues.Messages && ByDefault != Exceptions.Contains(queue);
+    public bool Contains(string queue) => queue != OwedQueues.Messages && ByDefault != Exceptions.Contains(queue);
 
     public PausedQueues With(string queue, bool isPaused) =>
         this with { Exceptions = isPaused == ByDefault ? Exceptions.Remove(queue) : Exceptions.Add(queue) };

@@ -10,14 +10,14 @@ internal readonly record struct QueueIndex(ImmutableSortedDictionary<string, (Im
 
     public QueueIndex With(OwedEffect owed)
     {
-        string queue = Queues.Of(owed.Effect);
+        string queue = OwedQueues.Of(owed.Effect);
         (ImmutableSortedSet<ulong> numbers, long bytes) = Rows.GetValueOrDefault(queue, ([], 0));
         return new QueueIndex(Rows.SetItem(queue, (numbers.Add(owed.Number), bytes + owed.Effect.CostBytes)));
     }
 
     public QueueIndex Without(OwedEffect owed)
     {
-        string queue = Queues.Of(owed.Effect);
+        string queue = OwedQueues.Of(owed.Effect);
         (ImmutableSortedSet<ulong> numbers, long bytes) = Rows[queue];
         return new QueueIndex(
             numbers.Count == 1 ? Rows.Remove(queue) : Rows.SetItem(queue, (numbers.Remove(owed.Number), bytes - owed.Effect.CostBytes)));

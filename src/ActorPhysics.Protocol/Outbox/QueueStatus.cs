@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Outbox;
@@ -12,7 +13,8 @@ public sealed record QueueStatus(string Name, long Pending, long Dead, LogTime? 
     public bool IsPaused { get; init; }
 
     /// <summary>Adds up the queues of each name, and orders them by name. A sum is paused if any part is.</summary>
-    internal static ImmutableArray<QueueStatus> Sum(IEnumerable<QueueStatus> parts) =>
+    [Experimental("APINTERNAL")]
+    public static ImmutableArray<QueueStatus> Sum(IEnumerable<QueueStatus> parts) =>
     [
         .. parts.GroupBy(part => part.Name, StringComparer.Ordinal).OrderBy(same => same.Key, StringComparer.Ordinal).Select(same =>
             new QueueStatus(same.Key, same.Sum(part => part.Pending), same.Sum(part => part.Dead), same.Min(part => part.Oldest))

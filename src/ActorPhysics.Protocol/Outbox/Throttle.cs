@@ -56,7 +56,7 @@ internal sealed class Throttle(string queue, DestinationPolicies policies)
     public void End(DeliveryOutcome outcome)
     {
         InFlight--;
-        bool isSignOfOutage = outcome == DeliveryOutcome.Failed && !Queues.IsOfEntities(queue);
+        bool isSignOfOutage = outcome == DeliveryOutcome.Failed && !OwedQueues.IsOfEntities(queue);
         _failuresInARow = isSignOfOutage ? Math.Min(_failuresInARow + 1, FailuresOfOutage) : 0;
     }
 }

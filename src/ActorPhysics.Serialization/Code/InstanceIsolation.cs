@@ -9,7 +9,7 @@ namespace ActorPhysics.Serialization;
 /// Finds out whether a second instance of a machine can be created, restored and captured beside the running one. Trying it would do the damage, so this reads
 /// the code. An instance reaches another only through captured variables, static fields or I/O.
 /// </summary>
-internal sealed class InstanceIsolation
+public sealed class InstanceIsolation
 {
     private const int MaxDepth = 100;
 

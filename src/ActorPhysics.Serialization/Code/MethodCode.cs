@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Reflection.Emit;
-using System.Text.Json;
 
 namespace ActorPhysics.Serialization;
 

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace ActorPhysics.Serialization;
 
 /// <summary>One pass over a state. It notes the objects for which it would matter that they occur twice.</summary>
-internal sealed class GraphWalk(int expectedObjects = 0)
+public sealed class GraphWalk(int expectedObjects = 0)
 {
     // Ends a cycle, and stays below the depth that JSON may have.
     private const int MaxDepth = 24;
@@ -13,24 +13,24 @@ internal sealed class GraphWalk(int expectedObjects = 0)
     private long _bytes;
 
     /// <summary>Whether it has met a value that only the general stored form can hold. Its result then means nothing.</summary>
-    public bool HasFailed { get; set; }
+    internal bool HasFailed { get; set; }
 
     /// <inheritdoc cref="WriteContext.IsExtended"/>
-    public bool IsExtended { get; set; }
+    internal bool IsExtended { get; set; }
 
-    public int Count => _objects.Count;
+    internal int Count => _objects.Count;
 
-    public void Note(object mutable) => _objects.Add(new Reference(mutable));
+    internal void Note(object mutable) => _objects.Add(new Reference(mutable));
 
     /// <summary>Counts bytes that the JSON will have at least. A few objects that occur many times can stand for gigabytes.</summary>
-    public void Spend(int bytes)
+    internal void Spend(int bytes)
     {
         _bytes += bytes;
         HasFailed |= _bytes > StoredCodec.MaxValueBytes;
     }
 
     /// <summary><see cref="Leave"/> must follow if it returns true.</summary>
-    public bool TryEnter(int values)
+    internal bool TryEnter(int values)
     {
         Spend(values);
         HasFailed |= _depth == MaxDepth;
@@ -38,10 +38,10 @@ internal sealed class GraphWalk(int expectedObjects = 0)
         return !HasFailed;
     }
 
-    public void Leave() => _depth--;
+    internal void Leave() => _depth--;
 
     /// <param name="distinct">An earlier pass that met no object twice. Most handlers leave its objects in their places.</param>
-    public bool HasRepeats(GraphWalk? distinct)
+    internal bool HasRepeats(GraphWalk? distinct)
     {
         if (distinct is not null && CollectionsMarshal.AsSpan(_objects).SequenceEqual(CollectionsMarshal.AsSpan(distinct._objects)))
         {

@@ -9,7 +9,7 @@ namespace ActorPhysics.Serialization;
 /// The quick way with states that are only data: it copies and compares objects where the general way decodes and encodes them. A sample of its
 /// results is checked against that way, and one difference ends its use. Thread-safe. See docs/design/call-path.md.
 /// </summary>
-internal abstract class StateGraph(StoredCodec codec)
+public abstract class StateGraph(StoredCodec codec)
 {
     private const int FirstChecks = 16;
     private const int CheckEvery = 1024;
@@ -22,7 +22,7 @@ internal abstract class StateGraph(StoredCodec codec)
     public bool IsDistrusted => _isDistrusted;
 
     /// <summary>Null if the type needs the general way.</summary>
-    public static StateGraph? For(StoredCodec codec) =>
+    internal static StateGraph? For(StoredCodec codec) =>
         RuntimeFeature.IsDynamicCodeSupported && new GraphCompiler(codec.Types).Compile(codec.Type, codec.Root) is { } root
             ? (StateGraph)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(codec.Type), codec, root)!
             : null;

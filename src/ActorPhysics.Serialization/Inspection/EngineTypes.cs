@@ -3,7 +3,7 @@ using System.Reflection;
 namespace ActorPhysics.Serialization;
 
 /// <summary>A state machine that stands for an object of the user's.</summary>
-internal interface IWrapper
+public interface IWrapper
 {
     object Instance => this;
 
@@ -11,7 +11,7 @@ internal interface IWrapper
 }
 
 /// <summary>A store that counts its changes, so that nothing has to look inside it.</summary>
-internal interface IRevised
+public interface IRevised
 {
     long Revision { get; }
 }

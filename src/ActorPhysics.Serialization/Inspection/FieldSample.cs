@@ -3,7 +3,7 @@ using System.Reflection;
 namespace ActorPhysics.Serialization;
 
 /// <summary>Hashes of the fields of one machine that a snapshot might lose, at one moment. They stay comparable after the machine has changed.</summary>
-internal sealed class FieldSample
+public sealed class FieldSample
 {
     private const int MaxObjects = 20_000;
 

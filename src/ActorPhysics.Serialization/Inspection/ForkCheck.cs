@@ -4,7 +4,7 @@ using System.Reflection;
 namespace ActorPhysics.Serialization;
 
 /// <summary>Checks each fork of one definition's machines before anything is applied to it. After one bad fork none is trusted.</summary>
-internal sealed class ForkCheck
+public sealed class ForkCheck
 {
     // A shallow copy shares its first items like all others, so most forks get only a glance.
     private const int GlanceObjects = 256;

@@ -8,7 +8,7 @@ using System.Text.Json;
 namespace ActorPhysics.Serialization;
 
 /// <summary>What the engine asks about the code of a user's state machine.</summary>
-internal static class MachineCode
+public static class MachineCode
 {
     /// <summary>Whether Capture reads a clock or makes an id.</summary>
     public static bool CaptureVaries(object machine) => MachineLayout.Of(machine) is { CaptureVaries: true };

@@ -7,15 +7,24 @@ namespace ActorPhysics.Serialization;
 /// Hashes the stored fields of one machine before and after its queries. Each query earns credit and each deep hash spends it, which bounds their share of the time.
 /// If the code of Query shows a write, there is more credit, and the other queries get a shallow check.
 /// </summary>
-internal sealed class QueryCheck(object machine, MachineLayout layout)
+public sealed class QueryCheck
 {
     private const int MaxObjects = 10_000;
     private const int LeastCost = 100;
 
     // In objects visited.
-    private readonly (int Earned, int Max) _allowance = layout.QueryMayWrite ? (4, 1_000_000) : (1, 20_000);
+    private readonly (int Earned, int Max) _allowance;
+    private readonly object _machine;
+    private readonly MachineLayout _layout;
     private long _debt;
     private bool _isDeep;
+
+    private QueryCheck(object machine, MachineLayout layout)
+    {
+        _machine = machine;
+        _layout = layout;
+        _allowance = layout.QueryMayWrite ? (4, 1_000_000) : (1, 20_000);
+    }
 
     /// <summary>The field that a query has changed; null if none was seen.</summary>
     public FieldInfo? Changed { get; private set; }
@@ -28,7 +37,7 @@ internal sealed class QueryCheck(object machine, MachineLayout layout)
     {
         _debt = Math.Max(0, _debt - _allowance.Earned);
         _isDeep = _debt < _allowance.Max;
-        return Changed is null && (_isDeep || layout.QueryMayWrite) ? Hashes() : null;
+        return Changed is null && (_isDeep || _layout.QueryMayWrite) ? Hashes() : null;
     }
 
     public void End(ulong?[]? before)
@@ -37,11 +46,11 @@ internal sealed class QueryCheck(object machine, MachineLayout layout)
         for (int i = 0; i < after?.Length; i++)
         {
             // A field that was null may have been initialized on demand.
-            Changed ??= before![i] is not null && before[i] != after[i] ? layout.Queried[i] : null;
+            Changed ??= before![i] is not null && before[i] != after[i] ? _layout.Queried[i] : null;
         }
     }
 
-    private ulong?[]? Hashes() => RoundTrip.OrNull(() => Array.ConvertAll(layout.Queried, field => field.GetValue(machine) is { } value ? Hash(value) : (ulong?)null));
+    private ulong?[]? Hashes() => RoundTrip.OrNull(() => Array.ConvertAll(_layout.Queried, field => field.GetValue(_machine) is { } value ? Hash(value) : (ulong?)null));
 
     private ulong Hash(object value)
     {
@@ -53,7 +62,7 @@ internal sealed class QueryCheck(object machine, MachineLayout layout)
             return shallow;
         }
 
-        var walk = new FieldWalk(MaxObjects) { OnField = (member, _) => !layout.LazyMembers.Contains(member) };
+        var walk = new FieldWalk(MaxObjects) { OnField = (member, _) => !_layout.LazyMembers.Contains(member) };
         ulong deep = walk.Hash(value);
         _debt += LeastCost + walk.Visited;
         return walk.IsCut ? deep ^ shallow : deep;

@@ -7,7 +7,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace ActorPhysics.Serialization;
 
 /// <summary>A user's generated JSON metadata under the options of <see cref="PayloadOptions"/>. It writes and reads what reflection does.</summary>
-internal sealed class ContextResolver : IJsonTypeInfoResolver
+public sealed class ContextResolver : IJsonTypeInfoResolver
 {
     private static readonly ConditionalWeakTable<IJsonTypeInfoResolver, ContextResolver> Known = [];
 
@@ -23,11 +23,11 @@ internal sealed class ContextResolver : IJsonTypeInfoResolver
     }
 
     /// <summary>Whether the serializer's reflection may stand in where generated metadata would behave differently.</summary>
-    public static bool HasReflection => RuntimeFeature.IsDynamicCodeSupported && JsonSerializer.IsReflectionEnabledByDefault;
+    internal static bool HasReflection => RuntimeFeature.IsDynamicCodeSupported && JsonSerializer.IsReflectionEnabledByDefault;
 
     public JsonSerializerOptions Strict { get; }
     public JsonSerializerOptions Lenient { get; }
-    public Type ContextType => _context.GetType();
+    internal Type ContextType => _context.GetType();
 
     public static ContextResolver Of(IJsonTypeInfoResolver context)
     {
@@ -39,10 +39,10 @@ internal sealed class ContextResolver : IJsonTypeInfoResolver
     public ContextResolver For<T>() =>
         typeof(T) is { Namespace: "ActorPhysics.Actors.StateMachines", Name: "NoQuery" or "NoAnswer" } ? Of(EmptyStruct<T>.Instance) : this;
 
-    public bool Lists(Type type) => Generated(type, Lenient) is not null;
+    internal bool Lists(Type type) => Generated(type, Lenient) is not null;
 
     /// <summary>Whether the context writes by name an enum that reflection writes by number.</summary>
-    public bool Renames(Type type) => type.IsEnum && !type.IsDefined(typeof(JsonConverterAttribute))
+    internal bool Renames(Type type) => type.IsEnum && !type.IsDefined(typeof(JsonConverterAttribute))
         && ContextType.GetCustomAttribute<JsonSourceGenerationOptionsAttribute>() is { UseStringEnumConverter: true };
 
     public JsonTypeInfo? GetTypeInfo(Type type, JsonSerializerOptions options)

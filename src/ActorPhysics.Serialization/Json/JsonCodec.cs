@@ -9,7 +9,7 @@ using System.Text.Json.Serialization;
 namespace ActorPhysics.Serialization;
 
 /// <summary>Writes and reads the payloads of state machines. Users know it as <c>JsonCommandCodec</c>.</summary>
-internal sealed class JsonCodec<TValue>
+public sealed class JsonCodec<TValue>
 {
     private const int LongestName = 120;
 

@@ -1,7 +1,7 @@
 namespace ActorPhysics.Serialization;
 
 /// <summary>How a JSON document is to be read. The numbers are stored.</summary>
-internal enum JsonForm
+public enum JsonForm
 {
     /// <summary>What System.Text.Json writes by itself. It has no trailer.</summary>
     Plain = 0,
@@ -21,7 +21,7 @@ internal enum JsonForm
 /// A tab is 1 and a space is 0, so readers that know only plain JSON skip the trailer as white space.
 /// </summary>
 /// <param name="StringOrder">Index into <see cref="Comparers.Common"/>: the comparer of sorted string collections that name none.</param>
-internal readonly record struct JsonTrailer(JsonForm Form, int StringOrder)
+public readonly record struct JsonTrailer(JsonForm Form, int StringOrder)
 {
     public const int LengthBytes = 12;
     public const int MaxNumber = 15;
@@ -41,9 +41,9 @@ internal readonly record struct JsonTrailer(JsonForm Form, int StringOrder)
         return new JsonTrailer((JsonForm)TwoBits(document[^4..]), TwoBits(document[^2..]));
     }
 
-    public static JsonTrailer OfNumber(int number) => new((JsonForm)(number & 3), number >> 2);
+    internal static JsonTrailer OfNumber(int number) => new((JsonForm)(number & 3), number >> 2);
 
-    public byte[] ToBytes() =>
+    internal byte[] ToBytes() =>
         Form == JsonForm.Plain ? [] : [.. Signature, Bit((int)Form & 2), Bit((int)Form & 1), Bit(StringOrder & 2), Bit(StringOrder & 1)];
 
     private static int TwoBits(ReadOnlySpan<byte> bits) => (bits[0] == '\t' ? 2 : 0) + (bits[1] == '\t' ? 1 : 0);

@@ -1,6 +1,6 @@
 namespace ActorPhysics.Serialization;
 
-internal static class PayloadLimits
+public static class PayloadLimits
 {
     /// <summary>No node passes on a larger payload. A codec stops here, so an endless iterator or a much shared object does not use up the memory.</summary>
     public const int MaxBytes = 256 * 1024 * 1024;

@@ -7,9 +7,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace ActorPhysics.Serialization;
 
 /// <summary>The serializer's options for payloads and states. Users know them as <c>JsonPayload</c>.</summary>
-internal static class PayloadOptions
+public static class PayloadOptions
 {
-    public const string HashOrderProblem = "whose order differs between replicas. Use a sorted collection, a list or an array.";
+    internal const string HashOrderProblem = "whose order differs between replicas. Use a sorted collection, a list or an array.";
 
     private const int StrictDepth = 32;
     private const int LenientDepth = 64;
@@ -29,7 +29,7 @@ internal static class PayloadOptions
         Seal(new JsonSerializerOptions(JsonSerializerOptions.Strict) { Converters = { new EnumsByName() } }, StrictDepth),
         Seal(new JsonSerializerOptions { Converters = { new EnumsByName() } }, LenientDepth));
 
-    public static bool AllowsHashOrder(JsonSerializerOptions options) => options == ForEntities.Strict || options == ForEntities.Lenient;
+    internal static bool AllowsHashOrder(JsonSerializerOptions options) => options == ForEntities.Strict || options == ForEntities.Lenient;
 
     /// <summary>Walks everything that a value of the type may hold.</summary>
     /// <exception cref="NotSupportedException">Names the first hash-ordered collection and what to use instead.</exception>
@@ -81,7 +81,7 @@ internal static class PayloadOptions
         }
     }
 
-    public static bool IsHashOrdered(Type type)
+    internal static bool IsHashOrdered(Type type)
     {
         for (Type? current = type; current is not null; current = current.BaseType)
         {

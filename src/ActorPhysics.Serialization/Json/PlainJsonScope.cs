@@ -1,7 +1,7 @@
 namespace ActorPhysics.Serialization;
 
 /// <summary>While it lasts, this thread writes plain, unchecked JSON, as release 0.1.0 did.</summary>
-internal readonly struct PlainJsonScope : IDisposable
+public readonly struct PlainJsonScope : IDisposable
 {
     [ThreadStatic]
     private static bool _isActive;
@@ -10,7 +10,7 @@ internal readonly struct PlainJsonScope : IDisposable
 
     public PlainJsonScope(bool isActive) => (_wasActive, _isActive) = (_isActive, isActive);
 
-    public static bool IsActive => _isActive;
+    internal static bool IsActive => _isActive;
 
     public void Dispose() => _isActive = _wasActive;
 }

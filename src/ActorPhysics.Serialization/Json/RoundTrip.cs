@@ -41,14 +41,14 @@ internal sealed record WrittenJson(ReadOnlySequence<byte> Bytes, Fingerprint Fin
 }
 
 /// <summary>Writes a value in the plainest form from which it comes back alike, and reads every form.</summary>
-internal static class RoundTrip
+public static class RoundTrip
 {
     /// <summary>False under Native AOT without a context, and in a <see cref="PlainJsonScope"/>. There, values are plain JSON and unchecked.</summary>
-    public static bool IsAvailable(JsonSerializerOptions options) =>
+    internal static bool IsAvailable(JsonSerializerOptions options) =>
         (RuntimeFeature.IsDynamicCodeSupported || options.TypeInfoResolver is ContextResolver) && !PlainJsonScope.IsActive;
 
     /// <summary>If no form is faithful, returns the one that loses the fewest members.</summary>
-    public static WrittenJson Write<T>(this JsonContract contract, T value, JsonRules rules)
+    internal static WrittenJson Write<T>(this JsonContract contract, T value, JsonRules rules)
     {
         var original = new Fingerprint(contract, value, typeof(T), rules);
         rules = rules.Collected is null ? rules : rules with { Hints = rules.Collected, Collected = null };
@@ -87,7 +87,7 @@ internal static class RoundTrip
 
     /// <param name="hints">Null for a payload, whose plain form is read exactly as the serializer reads it: logged commands depend on that.</param>
     /// <param name="inferredComparer">Whether a plain state lacked a comparer.</param>
-    public static T? Read<T>(this JsonContract contract, ReadOnlySequence<byte> bytes, ComparerHints? hints, out bool inferredComparer)
+    internal static T? Read<T>(this JsonContract contract, ReadOnlySequence<byte> bytes, ComparerHints? hints, out bool inferredComparer)
     {
         using var context = new DocumentContext(TrailerOf(bytes)) { Hints = hints };
         T? value = default;
@@ -123,7 +123,7 @@ internal static class RoundTrip
         return result;
     }
 
-    public static void Serialize<T>(T value, JsonSerializerOptions options, IBufferWriter<byte> output)
+    internal static void Serialize<T>(T value, JsonSerializerOptions options, IBufferWriter<byte> output)
     {
         using var writer = new Utf8JsonWriter(output, new JsonWriterOptions { MaxDepth = options.MaxDepth });
         JsonSerializer.Serialize(writer, value, options);

@@ -9,7 +9,7 @@ using System.Text.Json.Serialization;
 namespace ActorPhysics.Serialization;
 
 /// <summary>Converters for single values that the serializer loses or rejects.</summary>
-internal static class ScalarConverters
+public static class ScalarConverters
 {
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
@@ -39,10 +39,10 @@ internal static class ScalarConverters
         string Format(object value);
     }
 
-    public static JsonConverter? For(Type type) => ByType.GetValueOrDefault(type);
+    internal static JsonConverter? For(Type type) => ByType.GetValueOrDefault(type);
 
     /// <summary>Whether the serializer round-trips the type, except for values that <see cref="NeedsExtension"/> finds.</summary>
-    public static bool IsSimple(Type type) => type.IsEnum || Simple.Contains(type);
+    internal static bool IsSimple(Type type) => type.IsEnum || Simple.Contains(type);
 
     public static bool NeedsExtension(object value) => value switch
     {
@@ -57,7 +57,7 @@ internal static class ScalarConverters
     /// <summary>The format "D" of an enum would use the minus sign of the current culture, whatever culture it is given.</summary>
     public static string NumberOf(Enum value) => Convert.ToDecimal(value, Invariant).ToString(Invariant);
 
-    public static string TextOf(Type type, object value) => ((IText)ByType[type]).Format(value);
+    internal static string TextOf(Type type, object value) => ((IText)ByType[type]).Format(value);
 
     private static bool HasLoneSurrogate(ReadOnlySpan<char> text)
     {

@@ -3,16 +3,16 @@ using System.Buffers;
 namespace ActorPhysics.Serialization;
 
 /// <summary>A buffer that grows without copying and may exceed the 2 GiB of an array.</summary>
-internal sealed class SegmentedBuffer : IBufferWriter<byte>
+public sealed class SegmentedBuffer : IBufferWriter<byte>
 {
     private const int LongestSegmentBytes = 64 * 1024;
 
     private readonly Segment _first = new(512, 0);
     private Segment _last;
 
-    public SegmentedBuffer() => _last = _first;
+    internal SegmentedBuffer() => _last = _first;
 
-    public ReadOnlySequence<byte> Written => new(_first, 0, _last, _last.Memory.Length);
+    internal ReadOnlySequence<byte> Written => new(_first, 0, _last, _last.Memory.Length);
 
     public static ReadOnlySequence<byte> ReadAll(Stream input)
     {

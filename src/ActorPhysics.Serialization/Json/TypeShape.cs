@@ -31,11 +31,11 @@ internal enum ShapeKind
 }
 
 /// <summary>What a type holds, and how much of it plain JSON restores.</summary>
-internal sealed class TypeShape
+public sealed class TypeShape
 {
     public const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    public TypeShape(Type type, JsonSerializerOptions options)
+    internal TypeShape(Type type, JsonSerializerOptions options)
     {
         Type = type;
         Info = InfoOf(type, options);
@@ -58,33 +58,33 @@ internal sealed class TypeShape
             : [];
     }
 
-    public Type Type { get; }
-    public ShapeKind Kind { get; }
+    internal Type Type { get; }
+    internal ShapeKind Kind { get; }
 
     /// <summary>The plain contract; null if the serializer rejects the type.</summary>
-    public JsonTypeInfo? Info { get; }
+    internal JsonTypeInfo? Info { get; }
 
     /// <summary>The known collection that the type is or derives from.</summary>
-    public CollectionKind? Collection { get; }
-    public Type? ElementType { get; }
-    public FieldShape[] Fields { get; }
-    public FieldShape[] Ignored { get; }
+    internal CollectionKind? Collection { get; }
+    internal Type? ElementType { get; }
+    internal FieldShape[] Fields { get; }
+    internal FieldShape[] Ignored { get; }
 
     /// <summary>Whether the serializer has a constructor that it can call.</summary>
-    public bool IsConstructible { get; }
+    internal bool IsConstructible { get; }
 
     /// <summary>Whether it matters that two references lead to the same instance.</summary>
-    public bool HasIdentity { get; }
+    internal bool HasIdentity { get; }
 
     /// <summary>The static instances of a class that is used like an enum. A copy of one is not equal to it.</summary>
-    public FieldInfo[] Singletons { get; }
+    internal FieldInfo[] Singletons { get; }
 
     /// <summary>Getters that writing calls and that may fill a private cache.</summary>
-    public Func<object, object?>[] CacheFillers { get; }
+    internal Func<object, object?>[] CacheFillers { get; }
 
-    public IEnumerable<Type> DerivedTypes => Info?.PolymorphismOptions?.DerivedTypes.Select(derived => derived.DerivedType) ?? [];
+    internal IEnumerable<Type> DerivedTypes => Info?.PolymorphismOptions?.DerivedTypes.Select(derived => derived.DerivedType) ?? [];
 
-    public IEnumerable<Type> ItemTypes => new[] { Collection?.KeyType ?? Info?.KeyType, Collection is null ? ElementType : Collection.ValueType }.OfType<Type>();
+    internal IEnumerable<Type> ItemTypes => new[] { Collection?.KeyType ?? Info?.KeyType, Collection is null ? ElementType : Collection.ValueType }.OfType<Type>();
 
     public static bool IsBaseLibrary(Type type) => type.Namespace is { } space && (space == "System" || space.StartsWith("System.", StringComparison.Ordinal));
 
@@ -92,12 +92,12 @@ internal sealed class TypeShape
         type.IsGenericType ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(NameOf))}>" : type.Name;
 
     /// <summary>As in the source: without the decoration of a property's or a parameter's field.</summary>
-    public static string NameOf(FieldInfo field) =>
+    internal static string NameOf(FieldInfo field) =>
         field.Name.StartsWith('<') ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
 
     public static string PathOf(FieldInfo field) => $"{NameOf(field.DeclaringType!)}.{NameOf(field)}";
 
-    public static object? DefaultOf(Type type) =>
+    internal static object? DefaultOf(Type type) =>
         type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 
     public static IEnumerable<Type> Lineage(Type type)
@@ -108,7 +108,7 @@ internal sealed class TypeShape
         }
     }
 
-    public bool Restores(JsonPropertyInfo property) =>
+    internal bool Restores(JsonPropertyInfo property) =>
         property.Get is not null && (property.Set is not null || (IsConstructible && property.AssociatedParameter is not null));
 
     private static JsonTypeInfo? InfoOf(Type type, JsonSerializerOptions options)

@@ -3,18 +3,18 @@ using System.Collections.Concurrent;
 namespace ActorPhysics.Serialization;
 
 /// <summary>What the captures of one kind of machine have shown of its types. Thread-safe after the initial state.</summary>
-internal sealed class CapturedTypes
+public sealed class CapturedTypes
 {
     public StrictMark Mark => StrictMark.Of(Layouts.Keys);
-    public ComparerHints Hints { get; } = new();
-    public ConcurrentDictionary<Layout, bool> Layouts { get; } = new();
+    internal ComparerHints Hints { get; } = new();
+    internal ConcurrentDictionary<Layout, bool> Layouts { get; } = new();
 }
 
 /// <summary>
 /// Connects the runtime with the static methods of <c>StateCapture</c> across the user's Capture and Restore, on one thread. Within a scope a
 /// JSON capture does not refuse a value: Restore may rebuild what JSON loses, so the runtime judges the restored machine instead.
 /// </summary>
-internal sealed class CaptureScope : IDisposable
+public sealed class CaptureScope : IDisposable
 {
     private const string Remedy = "Restore must bring back all that Capture writes. If it does, JSON loses this member. " + TypeRules.Remedy;
 
@@ -30,9 +30,9 @@ internal sealed class CaptureScope : IDisposable
         _current = this;
     }
 
-    public static CaptureScope? Current => _current;
+    internal static CaptureScope? Current => _current;
 
-    public ComparerHints Hints => _types.Hints;
+    internal ComparerHints Hints => _types.Hints;
 
     /// <summary>The initial state is being captured, and its comparers go into <see cref="Hints"/>.</summary>
     public bool CollectsHints { get; init; }
@@ -44,16 +44,16 @@ internal sealed class CaptureScope : IDisposable
     public object? Machine { get; init; }
 
     /// <summary>Receives the types that are captured as JSON.</summary>
-    public ConcurrentDictionary<Layout, bool>? Captured => IsPart || CollectsHints ? null : _types.Layouts;
+    internal ConcurrentDictionary<Layout, bool>? Captured => IsPart || CollectsHints ? null : _types.Layouts;
 
     /// <summary>Receives what is not read of stored JSON; null if the same build wrote it.</summary>
     public UnreadMembers? Unread { get; set; }
 
     /// <summary>Of the values that were written as JSON.</summary>
-    public List<Fingerprint> Fingerprints { get; } = [];
+    internal List<Fingerprint> Fingerprints { get; } = [];
 
     /// <summary>Each reads one of those values back and returns what it lost, or null.</summary>
-    public List<Func<CaptureScope, string?>> ReadBacks { get; } = [];
+    internal List<Func<CaptureScope, string?>> ReadBacks { get; } = [];
 
     /// <summary>Why a type or value that was captured or read cannot be stored.</summary>
     public string? Problem { get; set; }

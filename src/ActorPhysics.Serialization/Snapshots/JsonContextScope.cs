@@ -1,7 +1,7 @@
 namespace ActorPhysics.Serialization;
 
 /// <summary>Passes the context that a machine was registered with to the static methods of <c>StateCapture</c>, on one thread.</summary>
-internal readonly struct JsonContextScope : IDisposable
+public readonly struct JsonContextScope : IDisposable
 {
     [ThreadStatic]
     private static ContextResolver? _current;
@@ -10,7 +10,7 @@ internal readonly struct JsonContextScope : IDisposable
 
     public JsonContextScope(ContextResolver? context) => (_outer, _current) = (_current, context);
 
-    public static ContextResolver? Current => _current;
+    internal static ContextResolver? Current => _current;
 
     public void Dispose() => _current = _outer;
 }

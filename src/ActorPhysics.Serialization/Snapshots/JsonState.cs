@@ -5,7 +5,7 @@ using System.Text.Json;
 namespace ActorPhysics.Serialization;
 
 /// <summary>A state as JSON.</summary>
-internal sealed class JsonState
+public sealed class JsonState
 {
     private readonly Func<WrittenJson> _write;
     private readonly Func<WrittenJson, CaptureScope, string?> _readBack;

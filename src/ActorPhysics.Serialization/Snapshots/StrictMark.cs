@@ -11,7 +11,7 @@ namespace ActorPhysics.Serialization;
 /// line := '=' name of computed properties only | '~' name that stored members have too | '*' if the names are not known
 /// </code>
 /// </summary>
-internal sealed class StrictMark
+public sealed class StrictMark
 {
     private const string AnyName = "*";
 
@@ -25,7 +25,7 @@ internal sealed class StrictMark
     private static ReadOnlySpan<byte> Magic => "APSTRICT"u8;
 
     /// <param name="captured">The types that the machine captures.</param>
-    public static StrictMark Of(IEnumerable<Layout> captured) => new(captured
+    internal static StrictMark Of(IEnumerable<Layout> captured) => new(captured
         .SelectMany(root => root.Reach)
         .SelectMany(layout => layout.Members)
         .GroupBy(member => member.Name, StringComparer.Ordinal)
@@ -56,7 +56,7 @@ internal sealed class StrictMark
     }
 
     /// <summary>Whether the writer did not read the member either. The form with fields holds no such members.</summary>
-    public bool WasComputed(UnreadMember member) => member.Owner.Form != JsonForm.Fields
+    internal bool WasComputed(UnreadMember member) => member.Owner.Form != JsonForm.Fields
         && (Has("=" + member.Name) || (member.Namesake is { IsWriteOnly: true } && (Has("~" + member.Name) || Has(AnyName))));
 
     private bool Has(string line) => _lines.Contains(line, StringComparer.Ordinal);

@@ -4,7 +4,7 @@ using System.IO.Hashing;
 namespace ActorPhysics.Serialization;
 
 /// <summary>Collects what a machine's Restore or Absorb did not read of its JSON, and decides whether that is a loss. See docs/evolving-a-machine.md.</summary>
-internal sealed class UnreadMembers(string machineName, IEnumerable<string> droppedMembers)
+public sealed class UnreadMembers(string machineName, IEnumerable<string> droppedMembers)
 {
     private const int MostNamed = 5;
 
@@ -14,7 +14,7 @@ internal sealed class UnreadMembers(string machineName, IEnumerable<string> drop
     public string? Dropped { get; private set; }
 
     /// <summary>Advice for a document that the serializer refused; empty if there is none.</summary>
-    public static string RemedyFor(IReadOnlyList<UnreadMember> unread, Layout layout) =>
+    internal static string RemedyFor(IReadOnlyList<UnreadMember> unread, Layout layout) =>
         (unread.FirstOrDefault(member => member.Discriminator is not null) ?? unread.FirstOrDefault(member => member.Namesake is null)) is { } suspect ? Describe(suspect, machine: null)
         : Array.Exists(layout.Reach, each => each.Shape.Type.IsEnum) ? "If you renamed a member of an enum, keep its stored name: [JsonStringEnumMemberName(\"Name\")]."
         : "";
@@ -35,7 +35,7 @@ internal sealed class UnreadMembers(string machineName, IEnumerable<string> drop
             + (machine is null ? "." : $", or add \"{machine}:{member.Path}\" to the setting snapshots.drop-members.");
     }
 
-    public void Add(ReadOnlySequence<byte> document, Layout layout, IReadOnlyList<UnreadMember> unread)
+    internal void Add(ReadOnlySequence<byte> document, Layout layout, IReadOnlyList<UnreadMember> unread)
     {
         var hash = new XxHash3();
         foreach (ReadOnlyMemory<byte> segment in document)

@@ -4,7 +4,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Serialization;
 
 /// <summary>Turns the JSON of a repair into this build's stored form, and refuses it if that would not say the same.</summary>
-internal sealed class GivenState(StoredCodec codec, int? form)
+public sealed class GivenState(StoredCodec codec, int? form)
 {
     public static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = 1000, AllowDuplicateProperties = false };
 

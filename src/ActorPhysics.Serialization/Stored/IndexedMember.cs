@@ -6,7 +6,7 @@ using System.Text.Json.Serialization;
 namespace ActorPhysics.Serialization;
 
 /// <summary>How one member of a state is stored, and which code has a part in its value.</summary>
-internal abstract class IndexedMember
+public abstract class IndexedMember
 {
     private readonly StoredProperty _property;
     private readonly StoredType _item;

@@ -6,7 +6,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Serialization;
 
 /// <summary>A stored state that may be changed and stored again. Members that this build does not know are kept.</summary>
-internal readonly struct LoadedState
+public readonly struct LoadedState
 {
     private readonly StoredCodec _codec;
     private readonly ByteString _stored;

@@ -7,12 +7,12 @@ namespace ActorPhysics.Serialization;
 /// A tab after the last top-level member that the writer of a state knew. What follows it was kept from an earlier writer, and may be stale.
 /// It is white space, so a release that does not know it reads past it, and drops it with its next change.
 /// </summary>
-internal static class OwnMembersMark
+public static class OwnMembersMark
 {
-    public const byte Tab = (byte)'\t';
+    internal const byte Tab = (byte)'\t';
 
     /// <summary>Marks all members of a finished object as the writer's own.</summary>
-    public static void Append(ScratchBuffer json)
+    internal static void Append(ScratchBuffer json)
     {
         byte[] open = json.WrittenSpan[..^1].ToArray();
         json.Clear();
@@ -21,7 +21,7 @@ internal static class OwnMembersMark
     }
 
     /// <summary>The offset of the mark; null if the document has none.</summary>
-    public static long? Find(ReadOnlySpan<byte> document)
+    internal static long? Find(ReadOnlySpan<byte> document)
     {
         // A string cannot hold a raw tab, and the tabs of a trailer come after the last brace.
         ReadOnlySpan<byte> json = document[..(document.LastIndexOf((byte)'}') + 1)];

@@ -5,7 +5,7 @@ namespace ActorPhysics.Serialization;
 /// <summary>A member that a document holds and this build does not know.</summary>
 /// <param name="Owner">The name of the type that lacks it.</param>
 /// <param name="Holder">The stored name of the top-level member around it; null if there is none.</param>
-internal sealed record UnknownMember(string Path, string Name, string Owner, string? Holder, JsonElement Value);
+public sealed record UnknownMember(string Path, string Name, string Owner, string? Holder, JsonElement Value);
 
 /// <summary>A document does not fit this build. The message names the member.</summary>
 internal sealed class MismatchException(string message, Exception? cause = null) : Exception(message, cause);

@@ -7,7 +7,7 @@ namespace ActorPhysics.Serialization;
 /// state := [LF] json CR (SPACE | TAB for each bit of the stamp, highest first) CR [trailer]
 /// </code>
 /// </summary>
-internal static class StateStamp
+public static class StateStamp
 {
     /// <summary>The index by which a shard finds the states with one stamp. No member has this name.</summary>
     public const string IndexName = "\u0001stamp";

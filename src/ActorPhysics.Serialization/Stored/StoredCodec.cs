@@ -1,10 +1,9 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using Google.Protobuf;
 
 namespace ActorPhysics.Serialization;
 
-internal enum JsonRole
+public enum JsonRole
 {
     /// <summary>Unknown members are refused, and optional ones that are not set are left out.</summary>
     Request,
@@ -12,7 +11,7 @@ internal enum JsonRole
     State,
 }
 
-internal enum CodecFailure
+public enum CodecFailure
 {
     TooLarge,
     NotWritable,
@@ -26,7 +25,7 @@ internal sealed class CodecException(CodecFailure failure, string message) : Exc
 }
 
 /// <summary>Turns a state, message or reply into its stored form, and back. Thread-safe. See docs/design/stored-form.md.</summary>
-internal abstract class StoredCodec
+public abstract class StoredCodec
 {
     public const int MaxValueBytes = 256 * 1024;
 
@@ -44,9 +43,9 @@ internal abstract class StoredCodec
 
     public Type Type { get; }
     public JsonRole Role { get; }
-    public StoredTypes Types { get; }
-    public Layout Layout { get; }
-    public StoredType Root => field ??= Types.Of(Type);
+    internal StoredTypes Types { get; }
+    internal Layout Layout { get; }
+    internal StoredType Root => field ??= Types.Of(Type);
 
     /// <summary>Of a state; null unless it is only data.</summary>
     public StateGraph? Graph => _graph.Value;
@@ -115,7 +114,7 @@ internal abstract class StoredCodec
     }
 
     /// <inheritdoc cref="Decode(ReadOnlySpan{byte})"/>
-    public object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand)
+    internal object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand)
     {
         context = new ReadContext(Role, JsonTrailer.Of(json)) { OwnMembersEnd = OwnMembersMark.Find(json), IsByHand = isByHand };
         try

@@ -8,7 +8,7 @@ namespace ActorPhysics.Serialization;
 /// A value as it was written. A member without a setter may hold what cannot be stored, such as a reference to its parent. It is left out, and
 /// <see cref="Verify"/> accepts that only if the owner's code rebuilds it.
 /// </summary>
-internal sealed class StoredDocument
+public sealed class StoredDocument
 {
     private const string MaskedRemedy = "Its setter does not restore what its getter shows. Declare a private field in place of the keyword 'field'.";
 
@@ -23,7 +23,7 @@ internal sealed class StoredDocument
     private NotSupportedException? _firstProblem;
 
     /// <exception cref="NotSupportedException">The value cannot be written.</exception>
-    public StoredDocument(StoredCodec codec, object? value, int stringOrder = 0, bool isCanonical = false)
+    internal StoredDocument(StoredCodec codec, object? value, int stringOrder = 0, bool isCanonical = false)
     {
         _codec = codec;
         _value = value;
@@ -39,7 +39,7 @@ internal sealed class StoredDocument
 
     /// <summary>Reads back whatever the user's code has a part in.</summary>
     /// <exception cref="NotSupportedException">The value would not come back as it is. The message names the member.</exception>
-    public ByteString Verify()
+    internal ByteString Verify()
     {
         foreach ((StoredByConverter converter, object value, StoredProperty? member) in _pass.Converted)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Coordinates;
@@ -17,9 +18,10 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Bft;
 
 /// <summary>One seed of a Byzantine group on shipped nodes, with faulty members, crashes and partitions. Then the network heals, and every client must be served while the lies go on.</summary>
-internal sealed class BftRun
+[Experimental("APINTERNAL")]
+public sealed class BftRun
 {
-    public static readonly TimeSpan ClockSpread = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan ClockSpread = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan HealingTime = TimeSpan.FromSeconds(120);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
@@ -65,26 +67,26 @@ internal sealed class BftRun
         _operator = tended is null ? null : new BftOperator(this, tended);
     }
 
-    public EventQueue Events => _cluster.Events;
+    internal EventQueue Events => _cluster.Events;
 
-    public SeededRandom Random { get; }
+    internal SeededRandom Random { get; }
 
-    public BftGroup Group { get; }
+    internal BftGroup Group { get; }
 
-    public SimulatedNetwork Network => _cluster.Cluster.Network;
+    internal SimulatedNetwork Network => _cluster.Cluster.Network;
 
     /// <summary>One for each member, then the twins.</summary>
-    public BftSite[] Sites { get; }
+    internal BftSite[] Sites { get; }
 
-    public BftJudge Judge { get; }
+    internal BftJudge Judge { get; }
 
     /// <summary>The liars follow the protocol, and the second twins are cut off. A key change needs a quorum without the member that lost its storage.</summary>
-    public bool IsTruce { get; private set; }
+    internal bool IsTruce { get; private set; }
 
-    public LogTime WallTime => Judge.WallTime;
+    internal LogTime WallTime => Judge.WallTime;
 
     /// <summary>A client signed it long before the run.</summary>
-    public SignedRequest AncientRequest => Group.SignRequest(SimulatedKeys.Client, new LogTime(1), default, SimulatedKeys.SignerOf(SimulatedKeys.Client));
+    internal SignedRequest AncientRequest => Group.SignRequest(SimulatedKeys.Client, new LogTime(1), default, SimulatedKeys.SignerOf(SimulatedKeys.Client));
 
     private bool IsClean => _cluster.IsClean;
 
@@ -106,15 +108,15 @@ internal sealed class BftRun
         return run._cluster.Conclude(run.Judge.Hash, run.Judge.Messages, run.Judge.Committed, elections, (run._clients.Sum(client => client.Completed), 0, 0));
     }
 
-    public void After(TimeSpan delay, Action happen) => _cluster.After(delay, happen);
+    internal void After(TimeSpan delay, Action happen) => _cluster.After(delay, happen);
 
-    public void Count(string fault) => _cluster.Count(fault);
+    internal void Count(string fault) => _cluster.Count(fault);
 
-    public void Restart(BftSite site, Action? whileDown = null) => _cluster.Restart(site.Machine, whileDown);
+    internal void Restart(BftSite site, Action? whileDown = null) => _cluster.Restart(site.Machine, whileDown);
 
     /// <summary>Sends a client's request to one member.</summary>
     /// <param name="reply">Gets each signed reply. A liar may send several.</param>
-    public void Submit(BftSite site, SignedRequest request, Action<byte[]> reply)
+    internal void Submit(BftSite site, SignedRequest request, Action<byte[]> reply)
     {
         if (LiarAt(site)?.Ignores(request) != true)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
@@ -11,19 +12,20 @@ namespace ActorPhysics.Simulation.Runs;
 
 /// <summary>Collects from a simulated run only what a real cluster gives: the nodes' statuses and the receiver's history.</summary>
 /// <param name="surveyed">Takes the time, the statuses and whether the faults are over. Returns true to end the run.</param>
-internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surveyed)
+[Experimental("APINTERNAL")]
+public sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surveyed)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    public bool IsDone { get; private set; }
+    internal bool IsDone { get; private set; }
 
     public List<(string Key, FencingToken Token, string Body, bool WasExecuted)> Receipts { get; } = [];
 
-    public void Record(EffectDelivery delivery, bool wasExecuted) =>
+    internal void Record(EffectDelivery delivery, bool wasExecuted) =>
         Receipts.Add((delivery.IdempotencyKey.ToString(), delivery.Token, Convert.ToHexString(delivery.Effect.Payload.Span), wasExecuted));
 
     /// <param name="healed">Null during the faults. Afterwards only these replicas answer: the others stay faulty.</param>
-    public void Poll(SimulatedCluster cluster, Func<IEnumerable<Subject>?> healed) => cluster.Events.Plan(cluster.Events.Now + Pause, () =>
+    internal void Poll(SimulatedCluster cluster, Func<IEnumerable<Subject>?> healed) => cluster.Events.Plan(cluster.Events.Now + Pause, () =>
     {
         IEnumerable<Subject>? core = healed();
         IEnumerable<SimulatedNode> answering = cluster.Nodes.Where(node => node.IsUp && core?.Contains(node.Subject) != false);

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
@@ -116,7 +117,8 @@ public sealed class SimulationRun : IClusterRun, IClientWorld
     }
 
     /// <summary>Runs the plan until <paramref name="view"/> has seen enough, whatever the monitors find.</summary>
-    internal static SimulationResult Watch(SimulationPlan plan, IWorkload workload, OperatorView view)
+    [Experimental("APINTERNAL")]
+    public static SimulationResult Watch(SimulationPlan plan, IWorkload workload, OperatorView view)
     {
         var run = new SimulationRun(plan, workload, trace: null);
         run.Observatory.OutsideVerdict = () => view.IsDone || run.Events.Happened >= MostEvents;

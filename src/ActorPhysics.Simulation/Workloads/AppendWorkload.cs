@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Histories;
@@ -9,7 +10,8 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Workloads;
 
 /// <summary>Clients append unique numbers to lists and read them. Their history alone tells a repeated write from a lost one or a stale read.</summary>
-internal sealed class AppendWorkload : IWorkload
+[Experimental("APINTERNAL")]
+public sealed class AppendWorkload : IWorkload
 {
     private const long OperationsPerList = 64;
 

@@ -86,7 +86,8 @@ public static class LineMessageCodec
     }
 
     /// <summary>Appends what <see cref="ToBody"/> returns.</summary>
-    internal static void Append(Buffers.PooledBuffer output, LineMessage message)
+    [Experimental("APINTERNAL")]
+    public static void Append(Buffers.PooledBuffer output, LineMessage message)
     {
         if (ReplicationCodec.Encodes(message))
         {

@@ -71,7 +71,7 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
     /// <summary>The queues that hold something, or were paused or resumed by name. Empty from a node of release 0.3.0 or earlier.</summary>
     public ImmutableArray<QueueStatus> Queues { get; init; } = [];
 
-    /// <summary>Whether every queue is paused, as after <c>restore --hold</c>, except those that <see cref="Queues"/> shows as running.</summary>
+    /// <summary>Whether every queue is paused, as after <c>restore --hold</c>, except those that <see cref="OwedQueues"/> shows as running.</summary>
     public bool IsHeld => Paused.ByDefault;
 
     internal PausedQueues Paused { get; init; } = PausedQueues.None;

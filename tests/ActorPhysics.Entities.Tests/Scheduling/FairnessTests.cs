@@ -143,24 +143,24 @@ public sealed class FairnessTests
         _shard.Paused = PausedQueues.All;
         _shard.Commit("order/a", new Outcome { Sends = { Call("cards"), Message("order/b") }, Timers = { Timer("remind", Start) } });
         _shard.Wait(1);
-        Assert.Equal(Queues.Messages, Assert.Single(_shard.Plan()).Item.Queue);
+        Assert.Equal(OwedQueues.Messages, Assert.Single(_shard.Plan()).Item.Queue);
 
-        _shard.Paused = PausedQueues.All.With(Queues.Timers, isPaused: false);
-        Assert.Equal(Queues.Timers, Assert.Single(_shard.Plan()).Item.Queue);
+        _shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
+        Assert.Equal(OwedQueues.Timers, Assert.Single(_shard.Plan()).Item.Queue);
     }
 
     [Theory]
     [InlineData("client", "cards", "cards")]
     [InlineData("client", "mail", null)]
-    [InlineData("client", Queues.Messages, Queues.Messages)]
-    [InlineData("timer", Queues.Messages, Queues.Messages)]
+    [InlineData("client", OwedQueues.Messages, OwedQueues.Messages)]
+    [InlineData("timer", OwedQueues.Messages, OwedQueues.Messages)]
     [InlineData("message", "cards", "cards")]
-    [InlineData("message", Queues.Messages, null)]
+    [InlineData("message", OwedQueues.Messages, null)]
     public void Only_who_adds_to_a_full_queue_waits_and_a_message_may_always_send_messages(string cause, string queue, string? expected)
     {
         _shard.Policy = new OutboxPolicy { MostBacklog = 2 };
         _shard.Commit("order/a", Sending(Call("cards"), Call("cards"), Call("mail"), Message("order/b"), Message("order/b")));
-        Outcome outcome = Sending(queue == Queues.Messages ? Message("order/c") : Call(queue));
+        Outcome outcome = Sending(queue == OwedQueues.Messages ? Message("order/c") : Call(queue));
         outcome.Origin = cause switch
         {
             "client" => new Origin { Caller = 1, Sequence = 1 },

@@ -35,7 +35,7 @@ public sealed class StoredWorkTests
         static string[] Renew(TestShard shard, params Send[] calls)
         {
             shard.Raise(3);
-            shard.Paused = PausedQueues.All.With(Queues.Timers, isPaused: false);
+            shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
             for (int period = 0; period < 2; period++)
             {
                 shard.Wait(1000);
@@ -129,12 +129,12 @@ public sealed class StoredWorkTests
         taker.Machine.Absorb(part);
 
         Assert.Empty(giver.Machine.ReadQueues(new LogTime(Start)));
-        Assert.Equal((3, 1), (taker.Queue("cards").Pending, taker.Queue(Queues.Messages).Dead));
+        Assert.Equal((3, 1), (taker.Queue("cards").Pending, taker.Queue(OwedQueues.Messages).Dead));
         Assert.NotEqual(revision, taker.Machine.OwedRevision);
         Assert.Equal("first", Assert.Single(taker.Plan()).Item.Call.Message.Name);
         taker.Commit("order/a", Sending(new Send { Cancel = "pay" }));
         taker.Wait(9);
-        Assert.Equal((1, 2), (taker.Queue("cards").Pending, taker.Queue(Queues.Messages).Pending));
+        Assert.Equal((1, 2), (taker.Queue("cards").Pending, taker.Queue(OwedQueues.Messages).Pending));
     }
 
     [Fact]
@@ -154,11 +154,11 @@ public sealed class StoredWorkTests
 
         Assert.Equal(Verdict.Done, shard.Commit("other/a", new Outcome()));
         Assert.Empty(shard.State.Outbox.Pending);
-        Assert.Equal((OutboxState.MostPending + 1, 0), (shard.Queue(Queues.Messages).Pending, shard.Queue("mail").Pending));
+        Assert.Equal((OutboxState.MostPending + 1, 0), (shard.Queue(OwedQueues.Messages).Pending, shard.Queue("mail").Pending));
         List<Attempt> begun = shard.Plan();
         Attempt call = Assert.Single(begun, attempt => attempt.Item.Queue == "cards");
         Assert.Equal((owed[0].Id, false), (EffectIds.Decode(call.Item.Id), call.IsFirst));
-        Assert.Equal(Verdict.Done, shard.Handle(Assert.Single(begun, attempt => attempt.Item.Queue == Queues.Timers)));
+        Assert.Equal(Verdict.Done, shard.Handle(Assert.Single(begun, attempt => attempt.Item.Queue == OwedQueues.Timers)));
     }
 
     [Fact]

@@ -154,12 +154,12 @@ public sealed class TimerOrderTests
             begun.ForEach(attempt => _shard.End(attempt, AttemptResult.Dead(attempt.Item.Call.Key[^1] % 2 == 0 ? "even" : "odd")));
         }
 
-        var filter = new DeadLetterFilter { Reason = "odd", KeyPrefix = "a/", Queue = Queues.Messages };
+        var filter = new DeadLetterFilter { Reason = "odd", KeyPrefix = "a/", Queue = OwedQueues.Messages };
         DeadLetterChange first = _shard.Machine.ChangeDead(filter, DeadLetterAction.Drop, after: null, new LogTime(Start));
         DeadLetterChange second = _shard.Machine.ChangeDead(filter, DeadLetterAction.Drop, first.ContinueAfter, new LogTime(Start));
 
         Assert.Equal((500, 250, null), (first.Changed, second.Changed, second.ContinueAfter));
-        Assert.Equal(750, _shard.Queue(Queues.Messages).Dead);
+        Assert.Equal(750, _shard.Queue(OwedQueues.Messages).Dead);
     }
 
     private void PassBusyDays(int days)

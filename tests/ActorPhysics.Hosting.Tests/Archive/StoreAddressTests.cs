@@ -1,5 +1,4 @@
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

@@ -1,5 +1,4 @@
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Entities.Runtime;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 

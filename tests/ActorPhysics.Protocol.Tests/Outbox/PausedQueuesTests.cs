@@ -5,7 +5,7 @@ namespace ActorPhysics.Protocol.Tests.Outbox;
 /// <summary>In the tables, +a pauses the queue a, -a resumes it, and * stands for all queues.</summary>
 public sealed class PausedQueuesTests
 {
-    private static readonly string[] Names = ["a", "b", "c", Queues.Timers, Queues.Messages];
+    private static readonly string[] Names = ["a", "b", "c", OwedQueues.Timers, OwedQueues.Messages];
 
     [Theory]
     [InlineData("+a", "a")]

@@ -75,7 +75,7 @@ public sealed class ThrottleTests
     [InlineData("cards", Throttle.FailuresOfOutage - 2, DeliveryOutcome.Failed, 0)]
     [InlineData("cards", Throttle.FailuresOfOutage, DeliveryOutcome.Delivered, 0)]
     [InlineData("cards", Throttle.FailuresOfOutage, DeliveryOutcome.Refused, 0)]
-    [InlineData(Queues.Timers, Throttle.FailuresOfOutage, DeliveryOutcome.Failed, 0)]
+    [InlineData(OwedQueues.Timers, Throttle.FailuresOfOutage, DeliveryOutcome.Failed, 0)]
     public void A_destination_that_always_fails_is_tried_slowly_until_it_answers(string queue, int failures, DeliveryOutcome last, int pauseMs)
     {
         var throttle = new Throttle(queue, DestinationPolicies.Uniform(new OutboxPolicy()));

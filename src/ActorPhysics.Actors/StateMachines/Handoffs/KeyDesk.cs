@@ -1,5 +1,4 @@
 using System.Buffers;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;

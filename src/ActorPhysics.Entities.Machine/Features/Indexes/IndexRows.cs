@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

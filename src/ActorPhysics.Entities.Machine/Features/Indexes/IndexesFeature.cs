@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -105,15 +105,15 @@ internal static class DeadLetters
             Queue = former.Queue,
             Call = former.Call,
             HeadStartMs = HeadStart.Of(tables, former, context.Time),
-            Since = Queues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
+            Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.
             ClosedReceipts = former.ClosedReceipts + (dead.IsInDoubt ? 0u : 1u),
             SentAt = dead.IsInDoubt && !isForced ? former.SentAt : 0,
-            IsInherited = dead.IsInDoubt || !Queues.IsOfEntities(former.Queue),
+            IsInherited = dead.IsInDoubt || !OwedQueues.IsOfEntities(former.Queue),
 
             // An expiry may wait for it at the head of the timers' lane.
-            IsUnordered = former.IsUnordered || former.Queue == Queues.Timers,
+            IsUnordered = former.IsUnordered || former.Queue == OwedQueues.Timers,
         });
     }
 

@@ -20,8 +20,8 @@ internal static class OwedKeys
     public static byte[] Lane(ReadOnlySpan<byte> entity, OwedItem item) => item switch
     {
         { IsUnordered: true } => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'u', .. Number(item.Number)]),
-        { Queue: Queues.Timers } => TimerLane(entity),
-        { Queue: Queues.Messages } => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'m', .. item.Call.Key.Span]),
+        { Queue: OwedQueues.Timers } => TimerLane(entity),
+        { Queue: OwedQueues.Messages } => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'m', .. item.Call.Key.Span]),
         _ => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'c', .. Hash(item.Queue)]),
     };
 

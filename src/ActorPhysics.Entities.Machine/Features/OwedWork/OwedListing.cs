@@ -16,11 +16,11 @@ internal static class OwedListing
     /// <summary>The payload is left out.</summary>
     public static OutboundEffect ToEffect(ReadOnlySpan<byte> entity, OwedItem item)
     {
-        string target = item.Queue == Queues.Messages ? item.Call.Key.ToStringUtf8() : item.Queue;
+        string target = item.Queue == OwedQueues.Messages ? item.Call.Key.ToStringUtf8() : item.Queue;
         return new OutboundEffect(
             EffectIds.Decode(item.Id),
-            Queues.IsOfEntities(item.Queue) ? OutboundEffect.EntityDestination : item.Queue,
-            item.IsUnordered || item.Queue == Queues.Timers ? "" : $"{Encoding.UTF8.GetString(entity)} > {target}",
+            OwedQueues.IsOfEntities(item.Queue) ? OutboundEffect.EntityDestination : item.Queue,
+            item.IsUnordered || item.Queue == OwedQueues.Timers ? "" : $"{Encoding.UTF8.GetString(entity)} > {target}",
             Payload: default,
             new LogTime(item.Since),
             new SpaceKey([.. entity]));
@@ -35,7 +35,7 @@ internal static class OwedListing
             return queues;
         }
 
-        QueueStatus timers = queues.Find(queue => queue.Name == Queues.Timers) ?? new QueueStatus(Queues.Timers, 0, 0, Oldest: null);
+        QueueStatus timers = queues.Find(queue => queue.Name == OwedQueues.Timers) ?? new QueueStatus(OwedQueues.Timers, 0, 0, Oldest: null);
         queues.Remove(timers);
         StoreCursor due = tables.DueTimers.From(tables.DueTimers.Earliest);
         for (int left = MaxDueTimersCounted; left > 0 && due.MoveNext() && EntityKeys.TimeOf(due.Key) <= now.UnixMilliseconds; left--)

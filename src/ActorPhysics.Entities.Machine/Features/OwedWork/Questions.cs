@@ -14,7 +14,7 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class Questions
 {
-    public static bool IsQuestion(OwedItem item) => item is { Queue: Queues.Messages, Call.AnswerToken: not 0 };
+    public static bool IsQuestion(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.AnswerToken: not 0 };
 
     /// <summary>The name of the message that answers a request.</summary>
     public static string AnswerName(string request) => $"Answer<{request}>";

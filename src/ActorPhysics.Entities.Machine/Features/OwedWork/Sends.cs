@@ -8,7 +8,7 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Queues the messages and calls of entities, cancels calls, and turns the end of a call into its answer.</summary>
 internal static class Sends
 {
-    public static string QueueOf(Send send) => send.HasEntity ? Queues.Messages : send.Destination;
+    public static string QueueOf(Send send) => send.HasEntity ? OwedQueues.Messages : send.Destination;
 
     public static void Add(EntityTables tables, in ApplyContext context, ByteString sender, EntityRow row, Send send, OutcomeIds ids)
     {
@@ -94,7 +94,7 @@ internal static class Sends
         tables.Lanes.Add(context, entity, new OwedItem
         {
             Id = EffectIds.Derive(item.Id, "answer"),
-            Queue = Queues.Messages,
+            Queue = OwedQueues.Messages,
             Call = new EntityCall { Key = ByteString.CopyFrom(entity), Message = answer },
             Since = context.Time.UnixMilliseconds,
             HeadStartMs = HeadStart.Of(tables, item, context.Time),

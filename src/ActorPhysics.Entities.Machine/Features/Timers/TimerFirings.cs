@@ -27,7 +27,7 @@ internal static class TimerFirings
     }
 
     public static OwedItem ItemOf(ReadOnlySpan<byte> entity, TimerRow timer) =>
-        new() { Id = EffectIds.OfFiring(entity, timer), Queue = Queues.Timers, Call = TimerRows.CallOf(entity, timer), Since = timer.Due };
+        new() { Id = EffectIds.OfFiring(entity, timer), Queue = OwedQueues.Timers, Call = TimerRows.CallOf(entity, timer), Since = timer.Due };
 
     /// <summary>Frees the lane of a timer that has fired and is gone: its own firing may wait for a retry there, or an expiry for it.</summary>
     public static void Hasten(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow removed)

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;

@@ -2,6 +2,7 @@ using System.Globalization;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Machines;

@@ -58,7 +58,7 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
     private static DeadLetterRow RowOf(DeadEffect dead) => new(
         dead.Effect.Id.ToString(),
         dead.Effect.Owner is { } owner ? StoredText.NameOf(owner.Bytes) : null,
-        Queues.Of(dead.Effect),
+        OwedQueues.Of(dead.Effect),
         dead.Attempts,
         dead.GivenUpAt.UnixMilliseconds,
         dead.Reason);

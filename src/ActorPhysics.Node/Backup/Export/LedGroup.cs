@@ -8,7 +8,6 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;

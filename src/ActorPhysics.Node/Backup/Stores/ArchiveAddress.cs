@@ -1,10 +1,13 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>The address of an archive at a cloud provider: <c>SCHEME://BUCKET/PREFIX?NAME=VALUE</c>.</summary>
 /// <remarks>No error repeats the address, because a user may have put a secret into it.</remarks>
-internal sealed class ArchiveAddress
+[Experimental("APINTERNAL")]
+public sealed class ArchiveAddress
 {
-    public const string Forms = "Give a folder, s3://BUCKET/PREFIX or azure://CONTAINER/PREFIX.";
+    internal const string Forms = "Give a folder, s3://BUCKET/PREFIX or azure://CONTAINER/PREFIX.";
 
     private readonly SortedDictionary<string, string> _options;
 
@@ -17,7 +20,7 @@ internal sealed class ArchiveAddress
     }
 
     /// <summary>In lower case.</summary>
-    public string Scheme { get; }
+    internal string Scheme { get; }
 
     /// <summary>Azure calls it a container.</summary>
     public string Bucket { get; }
@@ -29,7 +32,7 @@ internal sealed class ArchiveAddress
     public Uri? Endpoint => Option("endpoint") is { } endpoint ? new Uri(endpoint) : null;
 
     /// <exception cref="ArgumentException">It is malformed.</exception>
-    public static ArchiveAddress Parse(string address)
+    internal static ArchiveAddress Parse(string address)
     {
         if (address.Trim().Split("://", 2) is not [string scheme, string rest])
         {

@@ -1,5 +1,3 @@
-using ActorPhysics.Wire.Backup;
-
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Opens the store that an address names. See docs/operations/archive-stores.md.</summary>

@@ -1,6 +1,5 @@
 using System.IO.Enumeration;
 using ActorPhysics.Actors.Platform;
-using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;
 

@@ -1,5 +1,3 @@
-using ActorPhysics.Wire.Backup;
-
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Makes all kinds of store behave alike: valid names in order, a time limit for each call, and errors that say what failed.</summary>

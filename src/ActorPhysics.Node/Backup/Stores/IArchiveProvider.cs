@@ -1,9 +1,10 @@
-using ActorPhysics.Wire.Backup;
+using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>What the packages ActorPhysics.S3 and ActorPhysics.AzureBlobs supply. <see cref="ArchiveStores"/> finds it by name.</summary>
-internal interface IArchiveProvider
+[Experimental("APINTERNAL")]
+public interface IArchiveProvider
 {
     /// <summary>Makes a store without contacting it.</summary>
     /// <remarks><see cref="GuardedArchiveStore"/> adds the time limits, the order of names and the context of errors.</remarks>

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Where continuous backup keeps its objects: a folder, or a bucket of a cloud provider. See docs/operations/continuous-backup.md.</summary>
@@ -5,7 +7,8 @@ namespace ActorPhysics.Hosting.Backup;
 /// Names consist of ASCII letters, digits, '-', '.' and '/'. An object has at most 16 MiB and never changes. The methods may be called
 /// concurrently. They throw <see cref="IOException"/>, with a message for an operator and without secrets, when the store fails or refuses.
 /// </remarks>
-internal interface IArchiveStore : IDisposable
+[Experimental("APINTERNAL")]
+public interface IArchiveStore : IDisposable
 {
     /// <summary>The store's address for messages, without secrets.</summary>
     string Location { get; }

@@ -1,5 +1,3 @@
-using ActorPhysics.Wire.Backup;
-
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>

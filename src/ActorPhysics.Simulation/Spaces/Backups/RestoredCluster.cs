@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Clients;

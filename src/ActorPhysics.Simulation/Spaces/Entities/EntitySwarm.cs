@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
@@ -8,7 +9,8 @@ using ActorPhysics.Simulation.Spaces.Control;
 namespace ActorPhysics.Simulation.Spaces.Entities;
 
 /// <summary>Draws short runs of the space <c>entities</c>, under the shipped config group.</summary>
-internal static class EntitySwarm
+[Experimental("APINTERNAL")]
+public static class EntitySwarm
 {
     private const ulong Purpose = 110;
     private const ulong WorkloadPurpose = 111;
@@ -24,7 +26,7 @@ internal static class EntitySwarm
     public static SpacePlan Draw(ulong seed) => Draw(seed, DrawWorkload);
 
     /// <summary>Puts entities in the place of a plan's key-value space and its clients.</summary>
-    public static SpacePlan WithEntities(SpacePlan plan) => plan with
+    internal static SpacePlan WithEntities(SpacePlan plan) => plan with
     {
         World = WithSmallClockErrors(plan.World) with
         {
@@ -38,7 +40,7 @@ internal static class EntitySwarm
         Entities = run => DrawWorkload(run, SeededRandom.For(plan.World.Seed, WorkloadPurpose)),
     };
 
-    public static SpacePlan Draw(ulong seed, Func<SpaceRun, SeededRandom, EntityWorkload> workload)
+    internal static SpacePlan Draw(ulong seed, Func<SpaceRun, SeededRandom, EntityWorkload> workload)
     {
         SeededRandom random = SeededRandom.For(seed, Purpose);
         var shape = new GroupShape(random.OneIn(4) ? 4 : 3);

@@ -4,7 +4,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Serialization;
 using ActorPhysics.Simulation.Workloads;

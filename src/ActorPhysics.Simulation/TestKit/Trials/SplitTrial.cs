@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Serialization;
 using ActorPhysics.Simulation.Randomness;

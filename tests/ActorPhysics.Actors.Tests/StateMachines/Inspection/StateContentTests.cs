@@ -1,7 +1,6 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
-using ActorPhysics.Serialization;
 
 namespace ActorPhysics.Actors.Tests.StateMachines.Inspection;
 

@@ -33,7 +33,7 @@ public sealed class OutboxControlTests
         FillBoth();
         Emit("cards");
         Store.Pending.Add(Stored(9, "cards", "", time: 40));
-        Store.Pending.Add(Stored(10, Queues.Messages, "", time: 30));
+        Store.Pending.Add(Stored(10, OwedQueues.Messages, "", time: 30));
         Pause(_group, "mail");
 
         Assert.True(OutboxPage.TryDecode(OwedWork.ReadPage(_group.State, most: 2, default).Encode(), out OutboxPage? page));
@@ -129,7 +129,7 @@ public sealed class OutboxControlTests
     {
         Assert.Equal(CommandStatus.Refused, _group.Apply(CommandKind.ControlOutbox, []).Status);
         Assert.Equal(CommandStatus.Refused, _group.Apply(CommandKind.ControlOutbox, [0xff]).Status);
-        Assert.Contains("cannot be paused", Pause(_group, Queues.Messages).Text, StringComparison.Ordinal);
+        Assert.Contains("cannot be paused", Pause(_group, OwedQueues.Messages).Text, StringComparison.Ordinal);
         Assert.True(_group.State.Outbox.IsUnused);
     }
 

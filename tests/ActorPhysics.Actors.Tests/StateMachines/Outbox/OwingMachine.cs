@@ -44,11 +44,11 @@ internal sealed class OwingMachine : IReplicatedStateMachine, IOwingMachine
         ? throw new InvariantViolationException("StoreUsable", "the disk fails")
         : QueueStatus.Sum(
         [
-            .. Pending.Select(effect => new QueueStatus(Queues.Of(effect), 1, 0, effect.EmittedAt)),
-            .. Dead.Values.Select(dead => new QueueStatus(Queues.Of(dead.Effect), 0, 1, null)),
+            .. Pending.Select(effect => new QueueStatus(OwedQueues.Of(effect), 1, 0, effect.EmittedAt)),
+            .. Dead.Values.Select(dead => new QueueStatus(OwedQueues.Of(dead.Effect), 0, 1, null)),
         ]);
 
-    public IEnumerable<OutboundEffect> ReadPending(string queue) => Pending.Where(effect => Queues.Of(effect) == queue);
+    public IEnumerable<OutboundEffect> ReadPending(string queue) => Pending.Where(effect => OwedQueues.Of(effect) == queue);
 
     public IEnumerable<DeadEffect> ReadDead() => Dead.Values;
 

@@ -1,10 +1,14 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Core.Quorums;
 
 /// <summary>Quorum rules with other voters. Where sizes or domains would have to be chosen anew, nothing is guessed.</summary>
-internal static class QuorumArithmetic
+[Experimental("APINTERNAL")]
+public static class QuorumResizing
 {
+    public static int MajorityOf(int count) => count / 2 + 1;
+
     public static string Undecided(QuorumRule rule) =>
         $"what makes a quorum of another number of members under a {rule.GetType().Name[..^"Rule".Length].ToLowerInvariant()} rule has to be decided: name the whole target";
 

@@ -1,7 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Protocol.Outbox;
 
 /// <summary>Names the queues of owed work. Each destination has one under its own name.</summary>
-internal static class Queues
+[Experimental("APINTERNAL")]
+public static class OwedQueues
 {
     /// <summary>The timers of entities that have fallen due.</summary>
     public const string Timers = "$timers";

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Protocol.Outbox;
 
@@ -7,9 +8,10 @@ namespace ActorPhysics.Effects;
 /// Catches the exceptions of the <c>async void</c> methods of one delivery attempt. Each would end the process, and the next leader would repeat the
 /// attempt. All code continues on the thread pool. Thread-safe. See docs/design/handlers.md.
 /// </summary>
-internal sealed class DeliveryContext : SynchronizationContext
+[Experimental("APINTERNAL")]
+public sealed class DelivererFlowContext : SynchronizationContext
 {
-    private static readonly AsyncLocal<DeliveryContext?> Ambient = new(OnThreadChangedDelivery);
+    private static readonly AsyncLocal<DelivererFlowContext?> Ambient = new(OnThreadChangedDelivery);
 
     private readonly TaskCompletionSource _idle = new();
     private Task? _failure;
@@ -18,9 +20,9 @@ internal sealed class DeliveryContext : SynchronizationContext
     private int _openWork = 1;
 
     /// <summary>Runs the deliverer, and waits for its <c>async void</c> methods. Those that outlast the limit do not change its result.</summary>
-    public static async Task<DeliveryResult> RunAsync(Func<Task<DeliveryResult>> deliver, CancellationToken limit)
+    internal static async Task<DeliveryResult> RunAsync(Func<Task<DeliveryResult>> deliver, CancellationToken limit)
     {
-        var context = new DeliveryContext();
+        var context = new DelivererFlowContext();
         DeliveryResult result = await Task.Run(Start, CancellationToken.None).WaitAsync(limit).ConfigureAwait(false);
         context.OperationCompleted();
         await context._idle.Task.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -57,9 +59,9 @@ internal sealed class DeliveryContext : SynchronizationContext
     }
 
     /// <summary>Follows the deliverer through <c>Task.Run</c> and <c>ConfigureAwait(false)</c>. It must not throw.</summary>
-    private static void OnThreadChangedDelivery(AsyncLocalValueChangedArgs<DeliveryContext?> change)
+    private static void OnThreadChangedDelivery(AsyncLocalValueChangedArgs<DelivererFlowContext?> change)
     {
-        if (Current is DeliveryContext || (Current is null && TaskScheduler.Current == TaskScheduler.Default))
+        if (Current is DelivererFlowContext || (Current is null && TaskScheduler.Current == TaskScheduler.Default))
         {
             SetSynchronizationContext(change.CurrentValue);
         }
