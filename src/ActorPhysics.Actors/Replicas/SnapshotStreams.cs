@@ -6,16 +6,13 @@ namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>A snapshot being written, as a stream.</summary>
 /// <param name="rest">Called after each quarter of a mebibyte, for who is in no hurry.</param>
-internal sealed class SnapshotOutput(ISnapshotWriter writer, Action? rest = null) : Stream
+internal sealed class SnapshotOutput(ISnapshotWriter writer, Action? rest = null) : ForwardStream(FileAccess.Write)
 {
     // Who wants the processor meanwhile waits for about a millisecond.
     private const int RestEveryBytes = 256 * 1024;
 
     private long _restAt = RestEveryBytes;
 
-    public override bool CanRead => false;
-    public override bool CanSeek => false;
-    public override bool CanWrite => true;
     public override long Length => writer.LengthBytes;
 
     public override long Position
@@ -23,8 +20,6 @@ internal sealed class SnapshotOutput(ISnapshotWriter writer, Action? rest = null
         get => writer.LengthBytes;
         set => throw new NotSupportedException();
     }
-
-    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
@@ -40,10 +35,6 @@ internal sealed class SnapshotOutput(ISnapshotWriter writer, Action? rest = null
     {
         // Durability comes with the writer's Complete, once, for the whole.
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-    public override void SetLength(long value) => throw new NotSupportedException();
 }
 
 /// <summary>A snapshot as a stream from its beginning. It does not own the reader.</summary>

@@ -129,18 +129,12 @@ internal sealed class HashingReader(Stream input)
 }
 
 /// <summary>Frames a machine's bytes in chunks; the empty chunk of <see cref="Complete"/> ends them.</summary>
-internal sealed class ChunkWriteStream(HashingWriter output) : Stream
+internal sealed class ChunkWriteStream(HashingWriter output) : ForwardStream(FileAccess.Write)
 {
     public const int ChunkBytes = 64 * 1024;
 
     private readonly byte[] _chunk = new byte[ChunkBytes];
     private int _filled;
-
-    public override bool CanRead => false;
-    public override bool CanSeek => false;
-    public override bool CanWrite => true;
-    public override long Length => throw new NotSupportedException();
-    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
@@ -157,22 +151,13 @@ internal sealed class ChunkWriteStream(HashingWriter output) : Stream
         }
     }
 
-    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
     /// <summary>Does nothing: where chunks end must depend on the bytes alone, not on when a machine flushes, or equal states hash differently.</summary>
-    public override void Flush()
-    {
-    }
 
     public void Complete()
     {
         WriteChunk();
         output.UInt32(0);
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     private void WriteChunk()
     {
@@ -185,17 +170,11 @@ internal sealed class ChunkWriteStream(HashingWriter output) : Stream
 }
 
 /// <summary>Yields the bytes that a <see cref="ChunkWriteStream"/> framed, and ends where they end.</summary>
-internal sealed class ChunkReadStream(HashingReader input) : Stream, IKeepableStream
+internal sealed class ChunkReadStream(HashingReader input) : ForwardStream(FileAccess.Read), IKeepableStream
 {
     private readonly long _start = input.Position;
     private ReadOnlyMemory<byte> _chunk;
     private bool _ended;
-
-    public override bool CanRead => true;
-    public override bool CanSeek => false;
-    public override bool CanWrite => false;
-    public override long Length => throw new NotSupportedException();
-    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
     public ISnapshotContent? Keep(long fromBytes) => input.Keep(_start) is { } framed ? new Unframed(framed, fromBytes) : null;
 
@@ -212,8 +191,6 @@ internal sealed class ChunkReadStream(HashingReader input) : Stream, IKeepableSt
         return taken;
     }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
     /// <summary>Whether everything was read; reads the next chunk's header if that is what it takes to know.</summary>
     public bool AtEnd()
     {
@@ -225,14 +202,6 @@ internal sealed class ChunkReadStream(HashingReader input) : Stream, IKeepableSt
 
         return _ended;
     }
-
-    public override void Flush()
-    {
-    }
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     /// <summary>The machine's bytes without their frames: all chunks but the last are full, so an offset tells the chunk.</summary>
     private sealed class Unframed(ISnapshotContent framed, long start) : ISnapshotContent

@@ -97,15 +97,12 @@ internal sealed class ParcelPicture(byte[][] segments, long lengthBytes) : IStat
 }
 
 /// <summary>Reads the first bytes of a run of segments.</summary>
-internal sealed class ParcelInput(IEnumerable<byte[]> segments, long lengthBytes) : Stream
+internal sealed class ParcelInput(IEnumerable<byte[]> segments, long lengthBytes) : ForwardStream(FileAccess.Read)
 {
     private readonly IEnumerator<byte[]> _segments = segments.GetEnumerator();
     private ReadOnlyMemory<byte> _unread;
     private long _read;
 
-    public override bool CanRead => true;
-    public override bool CanSeek => false;
-    public override bool CanWrite => false;
     public override long Length => lengthBytes;
     public override long Position { get => _read; set => throw new NotSupportedException(); }
 
@@ -127,36 +124,15 @@ internal sealed class ParcelInput(IEnumerable<byte[]> segments, long lengthBytes
         _read += taken;
         return taken;
     }
-
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    public override void Flush()
-    {
-    }
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-    public override void SetLength(long value) => throw new NotSupportedException();
 }
 
 /// <summary>Adds what is written to a parcel.</summary>
-internal sealed class ParcelOutput(IParcel parcel) : Stream
+internal sealed class ParcelOutput(IParcel parcel) : ForwardStream(FileAccess.Write)
 {
-    public override bool CanRead => false;
-    public override bool CanSeek => false;
-    public override bool CanWrite => true;
     public override long Length => parcel.LengthBytes;
     public override long Position { get => parcel.LengthBytes; set => throw new NotSupportedException(); }
 
     public override void Write(ReadOnlySpan<byte> buffer) => parcel.Append(buffer);
 
     public override void Write(byte[] buffer, int offset, int count) => parcel.Append(buffer.AsSpan(offset, count));
-
-    public override void Flush()
-    {
-    }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-    public override void SetLength(long value) => throw new NotSupportedException();
 }

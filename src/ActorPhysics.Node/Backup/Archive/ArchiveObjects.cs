@@ -80,7 +80,8 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     }
 
     public async Task<RestorePoint> ReadPointAsync(ulong number) =>
-        RestorePoint.FromMessage(number, Wire.Protos.ArchivePoint.Parser.ParseFrom(await ReadAsync(ArchiveNames.Point(number)).ConfigureAwait(false)));
+        RestorePoint.FromMessage(
+            number, Wire.Protos.ArchivePoint.Parser.ParseFrom(await ReadAsync(ArchiveNames.Point(number)).ConfigureAwait(false)));
 
     /// <summary>Says where the base's backup file lies.</summary>
     public async Task<Wire.Protos.ArchivedBytes> ReadBaseAsync(BaseName name) =>

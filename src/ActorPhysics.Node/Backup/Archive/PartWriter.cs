@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Buffers;
@@ -6,17 +7,11 @@ using Google.Protobuf;
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Stores what is written to it as numbered objects of one folder. Only the asynchronous writes work.</summary>
-internal sealed class PartWriter(ArchiveObjects archive, string folder, int partBytes, ClientRuntime runtime) : Stream
+internal sealed class PartWriter(ArchiveObjects archive, string folder, int partBytes, ClientRuntime runtime) : ForwardStream(FileAccess.Write)
 {
     private readonly PooledBuffer _part = new(maxBytes: partBytes);
     private uint _parts;
     private long _length;
-
-    public override bool CanRead => false;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => true;
 
     public override long Length => _length;
 
@@ -59,16 +54,6 @@ internal sealed class PartWriter(ArchiveObjects archive, string folder, int part
             // The caller reports the failure that made it give up.
         }
     }
-
-    public override void Flush() => throw new NotSupportedException();
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -7,7 +7,8 @@ using ActorPhysics.Wire.Backup;
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Message ArchivePoint of archive.proto, which describes the fields.</summary>
-internal sealed record RestorePoint(ulong Number, BackupManifest Manifest, ulong Since, Wire.Protos.ArchivedBytes Logs, ImmutableArray<ArchiveGap> Gaps)
+internal sealed record RestorePoint(
+    ulong Number, BackupManifest Manifest, ulong Since, Wire.Protos.ArchivedBytes Logs, ImmutableArray<ArchiveGap> Gaps)
 {
     public ulong Deployed { get; init; }
 

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Hosting.Backup;
@@ -64,17 +65,13 @@ internal sealed class GroupSpool(Stream scratch) : IDisposable
         }
     }
 
-    private sealed class Reader(GroupSpool spool, List<(long Start, long Length)> extents) : Stream
+    private sealed class Reader(GroupSpool spool, List<(long Start, long Length)> extents) : ForwardStream(FileAccess.Read)
     {
         private int _extent;
         private long _offset;
         private long _position;
 
-        public override bool CanRead => true;
-
         public override bool CanSeek => true;
-
-        public override bool CanWrite => false;
 
         public override long Length { get; } = extents.Sum(extent => extent.Length);
 
@@ -108,8 +105,6 @@ internal sealed class GroupSpool(Stream scratch) : IDisposable
             return count;
         }
 
-        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
         public override long Seek(long offset, SeekOrigin origin) => Position = offset + origin switch
         {
             SeekOrigin.Begin => 0,
@@ -121,9 +116,5 @@ internal sealed class GroupSpool(Stream scratch) : IDisposable
         {
             // Nothing is written.
         }
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
     }
 }

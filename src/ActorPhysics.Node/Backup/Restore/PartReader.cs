@@ -1,10 +1,11 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Wire.Backup;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Reads the parts of a base or of a long log as one stream. It blocks.</summary>
-internal sealed class PartReader(ArchiveObjects archive, ArchivedBytes bytes) : Stream
+internal sealed class PartReader(ArchiveObjects archive, ArchivedBytes bytes) : ForwardStream(FileAccess.Read)
 {
     private const int PartsAhead = 4;
 
@@ -16,12 +17,6 @@ internal sealed class PartReader(ArchiveObjects archive, ArchivedBytes bytes) : 
 
     private ReadOnlyMemory<byte> _rest;
     private long _position;
-
-    public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
 
     public override long Length => bytes.Length;
 
@@ -41,18 +36,10 @@ internal sealed class PartReader(ArchiveObjects archive, ArchivedBytes bytes) : 
         return count;
     }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
     public override void Flush()
     {
         // Nothing is written.
     }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {
