@@ -99,7 +99,8 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         try
         {
             // A deliverer that blocks or does not listen is not waited for either.
-            result = await DelivererFlowContext.RunAsync(() => RunAsync(run, deliverer, delivery, cancellation.Token), limit.Token).ConfigureAwait(false);
+            result = await DelivererFlowContext.RunAsync(() => RunAsync(run, deliverer, delivery, cancellation.Token), limit.Token)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {

@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Serialization;
 using ActorPhysics.Testing;
 

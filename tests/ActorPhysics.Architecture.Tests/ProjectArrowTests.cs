@@ -13,23 +13,26 @@ public sealed class ProjectArrowTests
         ["Protocol"] = ["Core"],
         ["Checking"] = ["Core"],
         ["Contracts"] = [],
-        ["Wire"] = ["Contracts", "Core", "Protocol"],
+        ["Serialization"] = ["Contracts"],
+        ["Wire"] = ["Contracts", "Serialization", "Core", "Protocol"],
         ["Analyzers"] = [],
         ["Actors"] = ["Core", "Protocol", "Wire", "Analyzers"],
         ["Effects"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
-        ["Node"] = ["Core", "Protocol", "Checking", "Wire", "Actors", "Effects"],
+        ["Node"] = ["Core", "Protocol", "Checking", "Wire", "Actors", "Effects", "Client"],
         ["RocksDb"] = ["Actors"],
         ["S3"] = ["Node"],
         ["AzureBlobs"] = ["Node"],
         ["Entities.Machine"] = ["Actors"],
-        ["Entities"] = ["Node", "Client", "Entities.Machine"],
-        ["Http"] = ["Node", "Client", "Entities"],
-        ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Entities"],
+        ["Entities"] = ["Effects", "Client", "Entities.Machine"],
+        ["Entities.Http"] = ["Entities"],
+        ["Entities.Runtime"] = ["Node", "Entities"],
+        ["Http"] = ["Node", "Client", "Entities.Http", "Entities.Runtime"],
+        ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Entities.Runtime"],
         ["AspNetCore"] = ["Akka", "Http", "RocksDb"],
         ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Hosting", "Client"],
-        ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client", "Node", "Entities"],
+        ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client", "Node", "Entities.Runtime"],
         ["Client"] = ["Core", "Wire"],
         ["Cli"] = ["Akka", "Hosting", "Http", "RocksDb", "S3", "AzureBlobs", "Client", "Simulation", "Checking"],
     };
@@ -90,6 +93,14 @@ public sealed class ProjectArrowTests
 
         Assert.Contains("ActorPhysics.Node", loaded);
         Assert.DoesNotContain("ActorPhysics.Checking", loaded);
+    }
+
+    [Fact]
+    public void Few_projects_see_the_internals_of_others()
+    {
+        string[] friends = [.. Allowed.Keys.SelectMany(project => Elements(project, "InternalsVisibleTo"))];
+        Assert.InRange(friends.Count(friend => !friend.EndsWith(".Tests", StringComparison.Ordinal)), 1, 45);
+        Assert.All(Elements("Serialization", "InternalsVisibleTo"), friend => Assert.EndsWith(".Tests", friend, StringComparison.Ordinal));
     }
 
     private static IEnumerable<string> References(string project) => Elements(project, "ProjectReference")

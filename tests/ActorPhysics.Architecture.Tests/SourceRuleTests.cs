@@ -12,6 +12,12 @@ public sealed partial class SourceRuleTests
         Repository.Sources("src"), path => File.ReadLines(path).Count() > LongestFile);
 
     [Fact]
+    public void One_file_decodes_IL() => Assert.Equal(
+        ["MethodCode.cs"],
+        Repository.Sources("src").Where(path => File.ReadAllText(path).Contains("GetILAsByteArray", StringComparison.Ordinal))
+            .Select(Path.GetFileName));
+
+    [Fact]
     [Trait("Seed", "4.1")]
     public void Nobody_but_Quorums_knows_what_a_majority_is()
     {

@@ -62,6 +62,28 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
                 .Order(StringComparer.Ordinal));
     }
 
+    [Theory]
+    [InlineData("ActorPhysics.Entities.Client", false)]
+    [InlineData("ActorPhysics.Entities.Http", false)]
+    [InlineData("ActorPhysics.Entities", true)]
+    public async Task Only_the_released_package_of_entities_brings_a_node(string package, bool hasNode)
+    {
+        Application application = await feed.RestoreAsync([package]);
+        Assert.Contains("ActorPhysics.Entities.Client", application.Versions.Keys);
+        Assert.Equal(hasNode, application.Versions.ContainsKey("ActorPhysics.Node"));
+        Assert.Equal(hasNode, application.Versions.ContainsKey("ActorPhysics.Checking"));
+    }
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task An_application_cannot_use_what_is_public_only_for_our_other_packages()
+    {
+        Application application = await feed.RestoreAsync(["ActorPhysics.Client"]);
+        await application.WriteAsync("Program.cs", "Console.WriteLine(ActorPhysics.Serialization.TypeShape.NameOf(typeof(int)));");
+        Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => application.CompileAsync());
+        Assert.Contains("error APINTERNAL", failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task An_application_compiles_the_async_operators_of_the_framework_and_runs_a_mended_SQLite()
     {

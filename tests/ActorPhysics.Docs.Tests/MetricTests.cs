@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
+using ActorPhysics.Entities;
 using Markdig.Extensions.Tables;
 using Markdig.Syntax;
 using Markdig.Syntax.Inlines;
@@ -34,11 +35,16 @@ public sealed class MetricTests
         ConcurrentQueue<Instrument> instruments = new();
         using var listener = new MeterListener { InstrumentPublished = (instrument, _) => instruments.Enqueue(instrument) };
         listener.Start();
-        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Nodes = 1 });
-        await cluster.LeaderAsync("main");
+        var options = new TestClusterOptions
+        {
+            Nodes = 1,
+            Config = "actorphysics { groups = [{ id = 1000, name = config, machine = config, members = [1] }], config.group = 1000 }",
+            Machines = (_, machines) => machines.AddEntity<Lamp>("lamp"),
+        };
+        await using TestCluster cluster = await TestCluster.StartAsync(options);
 
-        // The gauge of consumers comes with a process's first client of entities.
-        _ = cluster[1].GetActorPhysics().Entities;
+        // The instruments of entities come with a node's first use of them.
+        await cluster[1].GetActorPhysics().Entities.Get<Lamp>("hall").AskAsync(new Toggle());
         return [.. instruments.Where(instrument => instrument.Meter.Name == "ActorPhysics").Select(PrometheusName)];
     }
 
@@ -46,5 +52,17 @@ public sealed class MetricTests
     {
         string unit = instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" };
         return instrument.Name.Replace('.', '_') + unit + (instrument is Counter<long> or ObservableCounter<long> ? "_total" : "");
+    }
+
+    public sealed record Toggle;
+
+    public sealed class LampState
+    {
+        public bool IsOn { get; set; }
+    }
+
+    public sealed class Lamp : Entity<LampState>
+    {
+        public void Handle(Toggle _) => State.IsOn = !State.IsOn;
     }
 }

@@ -16,7 +16,8 @@ public interface IReadableJournal : IJournal
 
 /// <summary>A <see cref="JournalReplay"/> without its records.</summary>
 [Experimental("APINTERNAL")]
-public sealed record JournalEnd(JournalStreamId Stream, JournalSequence DeletedThrough, JournalSequence Next, JournalVerdict Verdict, LatestGuarded Guarded);
+public sealed record JournalEnd(
+    JournalStreamId Stream, JournalSequence DeletedThrough, JournalSequence Next, JournalVerdict Verdict, LatestGuarded Guarded);
 
 /// <summary>The journal's database did not answer a read.</summary>
 internal sealed class JournalUnavailableException(string message, Exception? cause = null) : IOException(message, cause);

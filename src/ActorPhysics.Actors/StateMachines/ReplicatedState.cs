@@ -325,7 +325,8 @@ public sealed class ReplicatedState
 
     /// <summary>Why the log is a safer source of this state than a snapshot of it would be; null if it is not. A snapshot that is not needed should then be left out.</summary>
     internal string? ReasonToReplay() => Queries.Mistake ?? (Definition.Verifier.DoubtAbout(Machine) is { } field
-        ? $"State machine '{Definition.Name}' may not restore {TypeShape.PathOf(field)}. Add it to Capture and Restore or, if it is a cache or rebuilt, mark it [NotState]."
+        ? $"State machine '{Definition.Name}' may not restore {TypeShape.PathOf(field)}. "
+                + "Add it to Capture and Restore or, if it is a cache or rebuilt, mark it [NotState]."
         : null);
 
     /// <summary>Makes a state from a backup the first state of the restored group.</summary>

@@ -59,7 +59,8 @@ internal sealed class PayloadCodec(ActorSystem system, string? defaultSerializer
         }
 
         Serializer serializer = system.Serialization.FindSerializerFor(value, string.IsNullOrEmpty(defaultSerializer) ? null : defaultSerializer);
-        byte[] data = AkkaSerialization.WithTransport((ExtendedActorSystem)system, (serializer, value), static call => call.serializer.ToBinary(call.value));
+        byte[] data =
+            AkkaSerialization.WithTransport((ExtendedActorSystem)system, (serializer, value), static call => call.serializer.ToBinary(call.value));
         return new SerializedObject
         {
             Serializer = serializer.Identifier,

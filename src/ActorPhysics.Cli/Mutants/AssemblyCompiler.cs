@@ -30,7 +30,7 @@ internal sealed class AssemblyCompiler(Checkout checkout)
             List<string> options =
             [
                 "-nologo", "-target:library", "-nullable:enable", "-langversion:latest", "-optimize+", "-deterministic+", "-unsafe+",
-                "-nostdlib+", "-warn:0", "-features:run-nullable-analysis=never", "-skipanalyzers+", $"-out:\"{output}\"",
+                "-nostdlib+", "-warn:0", "-nowarn:APINTERNAL", "-features:run-nullable-analysis=never", "-skipanalyzers+", $"-out:\"{output}\"",
             ];
             options.AddRange(ReferencesOf(project, binaries).Select(path => $"-r:\"{path}\""));
             options.AddRange(Sdk.GeneratorsOf(checkout.PathOf($"src/{project}")).Select(path => $"-analyzer:\"{path}\""));

@@ -87,7 +87,8 @@ public sealed class MembershipPlanner(Func<MembershipView, PlanningResult> work)
             { Role: MemberRole.Witness } => PlanningResult.Refused($"{node} holds a witness, which has no state to serve with; replace it"),
             { Role: MemberRole.Voter } => Planned(view, end),
             { } learner => Planned(
-                view, end, end.Members.Replace(learner, learner with { Role = MemberRole.Voter }), QuorumResizing.TryAdd(end.Quorums, learner.Replica)),
+                view, end, end.Members.Replace(learner, learner with { Role = MemberRole.Voter }),
+                QuorumResizing.TryAdd(end.Quorums, learner.Replica)),
         };
     });
 

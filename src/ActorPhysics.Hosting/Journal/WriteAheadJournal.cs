@@ -145,9 +145,6 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
         _lock.Dispose();
     }
 
-    /// <summary>Looks at a full disk again now.</summary>
-    internal void RetryDiskSpace() => _shelf.RetryNow();
-
     /// <param name="refuseLoss">For an owner that cannot go on after a loss. Its exception is thrown before anything is written.</param>
     internal static WriteAheadJournal Open(
         IDisk disk, string folder, WriteAheadJournalOptions options, ILogger logger, Func<string, Exception>? refuseLoss = null)

@@ -273,7 +273,8 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         if (creates)
         {
             IEnumerable<MethodInfo> later = IsGenerated(owner) || EngineTypes.IsCapture(owner) ? owner.GetMethods(TypeShape.Declared) : [];
-            _stack.Add(new() { Data = later.Where(each => each.Name is "MoveNext" or "WriteTo").Aggregate(data, (all, each) => all | RunLater(each).Data) });
+            later = later.Where(each => each.Name is "MoveNext" or "WriteTo");
+            _stack.Add(new() { Data = later.Aggregate(data, (all, each) => all | RunLater(each).Data) });
             return;
         }
 

@@ -14,7 +14,8 @@ public sealed class FieldSample
     private FieldSample(MachineLayout layout, object machine)
     {
         _layout = layout;
-        _fields = layout.Unstored.Concat(layout.Doubtful).ToDictionary(field => field, field => (new FieldWalk(MaxObjects).Hash(field.GetValue(machine)), FieldWalk.IsBlank(field.GetValue(machine))));
+        _fields = layout.Unstored.Concat(layout.Doubtful).ToDictionary(
+            field => field, field => (new FieldWalk(MaxObjects).Hash(field.GetValue(machine)), FieldWalk.IsBlank(field.GetValue(machine))));
         foreach (FieldInfo field in layout.UncapturedMembers is [] ? [] : layout.State)
         {
             new FieldWalk(MaxObjects) { OnField = Count }.Hash(field.GetValue(machine));
@@ -50,7 +51,8 @@ public sealed class FieldSample
     public FieldInfo? Doubt(FieldSample? initial, bool isRestoreTried) => ChangedSince(initial, _layout.Doubtful.Concat(isRestoreTried ? [] : _layout.Unstored));
 
     private static string? Describe(FieldInfo? lost) => lost is null ? null
-        : $"Commands change {TypeShape.PathOf(lost)} and results depend on it, but it does not come back. Add it to Capture and Restore, or mark it [NotState].";
+        : $"Commands change {TypeShape.PathOf(lost)} and results depend on it, but it does not come back. "
+            + "Add it to Capture and Restore, or mark it [NotState].";
 
     private FieldInfo? ChangedSince(FieldSample? initial, IEnumerable<FieldInfo> fields) =>
         initial?._layout != _layout ? null : fields.FirstOrDefault(field => _fields[field].Hash != initial._fields[field].Hash);

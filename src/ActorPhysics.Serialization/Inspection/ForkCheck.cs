@@ -24,7 +24,8 @@ public sealed class ForkCheck
     {
         (object original, object copy) = (IWrapper.InstanceOf(machine), IWrapper.InstanceOf(fork));
         string? problem = ReferenceEquals(original, copy) ? "returns the machine itself"
-            : original.GetType() == copy.GetType() && MachineLayout.Of(machine) is { } layout ? RoundTrip.OrNull(() => Compare(layout, original, copy))
+            : original.GetType() == copy.GetType() && MachineLayout.Of(machine) is { } layout
+                ? RoundTrip.OrNull(() => Compare(layout, original, copy))
             : null;
         if (problem is not null)
         {

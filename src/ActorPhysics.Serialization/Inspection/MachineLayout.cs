@@ -38,7 +38,8 @@ internal sealed class MachineLayout
         // A query cannot refill what it does not write.
         FieldSet doubtful = (read & apply.Refilled) - query.Output - stored;
         FieldInfo[] Those(IEnumerable<FieldInfo> fields, FieldSet set) => [.. fields.Where(field => set.Overlaps(numbers.Of(field)))];
-        FieldInfo[] inner = [.. numbers.All.Where(field => !type.IsAssignableTo(field.DeclaringType) && FieldGraph.Of(field.DeclaringType!).Fields.Contains(field))];
+        FieldInfo[] inner =
+            [.. numbers.All.Where(field => !type.IsAssignableTo(field.DeclaringType) && FieldGraph.Of(field.DeclaringType!).Fields.Contains(field))];
         Type[] projected = [.. Those(inner, capture.Mentioned).Select(field => field.DeclaringType!)];
 
         State = Those(own, read - doubtful);
@@ -96,7 +97,8 @@ internal sealed class MachineLayout
 
     /// <summary>Whether the value holds an object of the machine that commands change in place.</summary>
     public static bool CommandsChange(object machine, object? value) => Of(machine) is { } layout
-        && (ReferenceEquals(value, IWrapper.InstanceOf(machine)) || RoundTrip.OrNull(() => layout.SharedBetween(IWrapper.InstanceOf(machine), [value], MaxCapturedObjects)) is not null);
+        && (ReferenceEquals(value, IWrapper.InstanceOf(machine))
+            || RoundTrip.OrNull(() => layout.SharedBetween(IWrapper.InstanceOf(machine), [value], MaxCapturedObjects)) is not null);
 
     /// <summary>The values of a copy's fields that commands change.</summary>
     public IEnumerable<object?> ValuesIn(object copy) => _changed.Select(field => field.GetValue(copy));
@@ -119,7 +121,10 @@ internal sealed class MachineLayout
         string? shared = null;
         foreach (object? value in holders.Count == 0 ? [] : values)
         {
-            Walk(value, found => shared ??= holders.TryGetValue(found, out FieldInfo? field) ? $"a {TypeShape.NameOf(found.GetType())} of {TypeShape.PathOf(field)}" : null);
+            Walk(value, found =>
+                shared ??= holders.TryGetValue(found, out FieldInfo? field)
+                    ? $"a {TypeShape.NameOf(found.GetType())} of {TypeShape.PathOf(field)}"
+                    : null);
         }
 
         return shared;
@@ -136,7 +141,8 @@ internal sealed class MachineLayout
         FieldSet filled = capture.Fed | (capture.Mentioned - capture.Initialized);
         return capture.IsComplete && !sources.Overlaps(filled)
             && numbers.All.Where(member => created.Contains(member.DeclaringType) && !filled.Overlaps(numbers.Of(member))).Any(member =>
-                sources.Overlaps(numbers.Of(member)) || TypeShape.NameOf(member).Equals(TypeShape.NameOf(field).TrimStart('_'), StringComparison.OrdinalIgnoreCase));
+                sources.Overlaps(numbers.Of(member))
+                    || TypeShape.NameOf(member).Equals(TypeShape.NameOf(field).TrimStart('_'), StringComparison.OrdinalIgnoreCase));
     }
 
     private static bool IsNamedAsCache(FieldInfo field) => field.Name.Contains("cache", StringComparison.OrdinalIgnoreCase) || field.Name.Contains("scratch", StringComparison.OrdinalIgnoreCase);

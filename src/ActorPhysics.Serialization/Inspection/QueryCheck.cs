@@ -30,7 +30,8 @@ public sealed class QueryCheck
     public FieldInfo? Changed { get; private set; }
 
     /// <summary>Null if no query of this machine can change anything.</summary>
-    public static QueryCheck? For(object machine) => MachineLayout.Of(machine) is { Queried: [_, ..] } layout ? new(IWrapper.InstanceOf(machine), layout) : null;
+    public static QueryCheck? For(object machine) =>
+        MachineLayout.Of(machine) is { Queried: [_, ..] } layout ? new(IWrapper.InstanceOf(machine), layout) : null;
 
     /// <returns>What to pass to <see cref="End"/>; null if this query is not checked.</returns>
     public ulong?[]? Begin()
@@ -50,7 +51,8 @@ public sealed class QueryCheck
         }
     }
 
-    private ulong?[]? Hashes() => RoundTrip.OrNull(() => Array.ConvertAll(_layout.Queried, field => field.GetValue(_machine) is { } value ? Hash(value) : (ulong?)null));
+    private ulong?[]? Hashes() =>
+        RoundTrip.OrNull(() => Array.ConvertAll(_layout.Queried, field => field.GetValue(_machine) is { } value ? Hash(value) : (ulong?)null));
 
     private ulong Hash(object value)
     {

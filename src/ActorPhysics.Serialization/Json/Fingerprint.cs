@@ -200,7 +200,8 @@ internal sealed class Fingerprint
 
             // Through a read-only interface only the items show. Through the others, a set or a map keeps its own rules.
             ShapeKind.Collection when declared.Type.IsInterface =>
-                (declared.Type.Name == "ICollection`1" || PayloadOptions.IsHashOrdered(declared.Type)) && CollectionKind.Of(actual) is { HasComparer: true },
+                (declared.Type.Name == "ICollection`1" || PayloadOptions.IsHashOrdered(declared.Type))
+                    && CollectionKind.Of(actual) is { HasComparer: true },
             ShapeKind.Collection or ShapeKind.Enumerable => !declared.Type.IsInterface && !actual.IsArray && !TypeShape.IsBaseLibrary(actual),
             _ => false,
         };

@@ -84,7 +84,8 @@ public sealed class TypeShape
 
     internal IEnumerable<Type> DerivedTypes => Info?.PolymorphismOptions?.DerivedTypes.Select(derived => derived.DerivedType) ?? [];
 
-    internal IEnumerable<Type> ItemTypes => new[] { Collection?.KeyType ?? Info?.KeyType, Collection is null ? ElementType : Collection.ValueType }.OfType<Type>();
+    internal IEnumerable<Type> ItemTypes =>
+        new[] { Collection?.KeyType ?? Info?.KeyType, Collection is null ? ElementType : Collection.ValueType }.OfType<Type>();
 
     public static bool IsBaseLibrary(Type type) => type.Namespace is { } space && (space == "System" || space.StartsWith("System.", StringComparison.Ordinal));
 

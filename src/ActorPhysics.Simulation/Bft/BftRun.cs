@@ -86,7 +86,8 @@ public sealed class BftRun
     internal LogTime WallTime => Judge.WallTime;
 
     /// <summary>A client signed it long before the run.</summary>
-    internal SignedRequest AncientRequest => Group.SignRequest(SimulatedKeys.Client, new LogTime(1), default, SimulatedKeys.SignerOf(SimulatedKeys.Client));
+    internal SignedRequest AncientRequest =>
+        Group.SignRequest(SimulatedKeys.Client, new LogTime(1), default, SimulatedKeys.SignerOf(SimulatedKeys.Client));
 
     private bool IsClean => _cluster.IsClean;
 

@@ -68,6 +68,7 @@ public sealed class MutantFilesTests
             project,
             compiler.SourcesOf(project).Select(file => CSharpSyntaxTree.ParseText(File.ReadAllText(_checkout.PathOf(file)), path: file)),
             compiler.ReferencesOf(project, AppContext.BaseDirectory).Select(path => MetadataReference.CreateFromFile(path)),
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, allowUnsafe: true));
+            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, allowUnsafe: true)
+                .WithSpecificDiagnosticOptions([new("APINTERNAL", ReportDiagnostic.Suppress)]));
     }
 }

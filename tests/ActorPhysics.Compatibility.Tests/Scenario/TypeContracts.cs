@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
@@ -23,6 +24,7 @@ internal static class TypeContracts
     public static string[] Describe() =>
         [.. Libraries.Select(library => Assembly.Load($"ActorPhysics.{library}"))
             .SelectMany(assembly => assembly.GetExportedTypes().Concat(assembly.GetForwardedTypes().Where(type => type.IsVisible)))
+            .Where(type => !type.IsDefined(typeof(ExperimentalAttribute)))
             .SelectMany(Describe).Distinct().Order(StringComparer.Ordinal)];
 
     private static IEnumerable<string> Describe(Type type)

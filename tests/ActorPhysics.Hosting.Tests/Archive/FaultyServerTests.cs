@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

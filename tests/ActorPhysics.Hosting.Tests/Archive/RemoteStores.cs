@@ -1,6 +1,5 @@
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

@@ -51,7 +51,8 @@ internal sealed class SerializerTap
         {
             // Akka has no public way to get a serializer by its id. Without this field no origin is known, and the copy says so.
             if (!_attached.ContainsKey(current)
-                && typeof(AkkaSerialization).GetField("_serializersById", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(current) is IDictionary<int, Serializer> byId)
+                && typeof(AkkaSerialization).GetField("_serializersById", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(current)
+                    is IDictionary<int, Serializer> byId)
             {
                 _attached.Add(current, byId);
                 ReplaceEach(byId, serializer => new Recorder(this, serializer));

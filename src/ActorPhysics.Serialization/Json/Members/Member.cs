@@ -79,7 +79,8 @@ internal sealed class Member
         }
 
         byte[]? json = null;
-        _ = RoundTrip.Attempt(() => json = Serialize(IsParameter ? _property.AssociatedParameter!.DefaultValue ?? TypeShape.DefaultOf(_property.PropertyType) : InitialValue()));
+        _ = RoundTrip.Attempt(() => json =
+            Serialize(IsParameter ? _property.AssociatedParameter!.DefaultValue ?? TypeShape.DefaultOf(_property.PropertyType) : InitialValue()));
         return json is { Length: <= MaxDefaultBytes } ? json : null;
     }
 
