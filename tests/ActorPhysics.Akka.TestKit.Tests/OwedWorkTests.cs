@@ -1,6 +1,5 @@
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Events;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
