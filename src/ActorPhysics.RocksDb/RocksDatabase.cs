@@ -5,7 +5,7 @@ using ActorPhysics.Actors.Stores;
 namespace ActorPhysics.RocksDb;
 
 /// <summary>One RocksDB database. The first byte of a key is the number of its table.</summary>
-internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint writeOptions) : IEmbeddedDatabase
+internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint writeOptions, Action onClosed) : IEmbeddedDatabase
 {
     private const int MaxPageBytes = 512 * 1024;
     private const int ShortKeyBytes = 128;
@@ -120,6 +120,7 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
 
                 Native.Close(_database);
                 _database = 0;
+                onClosed();
             }
         }
         finally

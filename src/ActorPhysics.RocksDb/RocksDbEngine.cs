@@ -22,15 +22,22 @@ internal sealed class RocksDbEngine : IStoreEngine
     private const string Tuning =
         "compression_per_level=kNoCompression:kLZ4Compression;level0_file_num_compaction_trigger=8;max_bytes_for_level_base=384M;"
         + "bottommost_file_compaction_delay=3600;"
-        + "write_buffer_size=64M;arena_block_size=256K;max_write_buffer_number=3;target_file_size_base=32M;"
-        + "memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.01;"
+        + "write_buffer_size=64M;max_write_buffer_number=3;target_file_size_base=32M;"
+        + "memtable_whole_key_filtering=true;"
         + "level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=64;max_open_files=256;table_cache_numshardbits=2;"
         + "max_file_opening_threads=1;skip_stats_update_on_db_open=true;max_manifest_file_size=1M;allow_fallocate=false;use_fsync=true;"
         + "max_bgerror_resume_count=0;avoid_flush_during_shutdown=true;avoid_unnecessary_blocking_io=true;"
         + "info_log_level=WARN_LEVEL;max_log_file_size=1M;keep_log_file_num=2;stats_dump_period_sec=0;stats_persist_period_sec=0";
 
+    // Even an empty write buffer takes its filter, and the first write a block, from the memory that all databases share. So only a few get large
+    // ones. Where there are more, each buffer is flushed long before a large filter would pay.
+    private const int MaxLargeBuffers = 16;
+    private const string LargeBuffer = "memtable_prefix_bloom_size_ratio=0.01;arena_block_size=256K";
+    private const string SmallBuffer = "memtable_prefix_bloom_size_ratio=0.00025;arena_block_size=16K";
+
     private readonly Lock _gate = new();
     private SharedOptions? _shared;
+    private int _open;
 
     public string? Obstacle => Native.IsLoaded ? null : $"RocksDB's native library for {RuntimeInformation.RuntimeIdentifier} is not beside the program, or cannot be loaded";
 
@@ -44,15 +51,18 @@ internal sealed class RocksDbEngine : IStoreEngine
         }
 
         nint options = Native.OptionsCreate(), error = 0;
+        string buffer = Volatile.Read(ref _open) < MaxLargeBuffers ? LargeBuffer : SmallBuffer;
+        int jobs = Math.Clamp(Environment.ProcessorCount / 2, 2, 8);
         try
         {
             string text = string.Create(
-                CultureInfo.InvariantCulture, $"{Tuning};create_if_missing={(isNew ? "true" : "false")};max_background_jobs={Math.Clamp(Environment.ProcessorCount / 2, 2, 8)}");
+                CultureInfo.InvariantCulture, $"{Tuning};{buffer};create_if_missing={(isNew ? "true" : "false")};max_background_jobs={jobs}");
             Native.GetOptionsFromString(_shared.Database, text, options, ref error);
             Native.Check(error);
             nint database = Native.Open(options, folder, ref error);
             Native.Check(error);
-            return new RocksDatabase(database, _shared.Read, _shared.Write);
+            Interlocked.Increment(ref _open);
+            return new RocksDatabase(database, _shared.Read, _shared.Write, onClosed: () => Interlocked.Decrement(ref _open));
         }
         finally
         {
