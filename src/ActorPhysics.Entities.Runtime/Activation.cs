@@ -104,6 +104,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         ReplicaActor? replica = shard.Leader;
         bool mustStore = false;
         bool clientSends = false;
+        int rows = 0;
         for (int i = 0; i < batch.Results.Count; i++)
         {
             Outcome outcome = batch.Commit.Outcomes[i];
@@ -114,6 +115,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
             mustStore |= outcome.Reply is not null;
             clientSends |= outcome.Sends.Count > 0 && !_calls[i].IsDelivery;
+            rows += batch.HasClients ? 0 : DeliveryWindow.RowsOf(outcome);
         }
 
         // Before version 3 of the machine, a full outbox refuses every command, and so the very deliveries that would empty it.
@@ -125,7 +127,11 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         batch.Commit.Version = Runtime.NewVersion();
         EntityRequest request = mustStore ? new() { Key = key, Commit = batch.Commit } : new() { Key = key, Check = batch.Commit };
-        if (batch.Claims is [])
+        if (batch.Claims is [] && rows >= DeliveryWindow.LargeRows)
+        {
+            shard.AskInTurn(request, rows, answer => OnAnswered(batch, answer));
+        }
+        else if (batch.Claims is [])
         {
             shard.Ask(request, answer => OnAnswered(batch, answer));
         }

@@ -26,6 +26,8 @@ internal sealed class Batch(
 
     public Activation Owner => owner;
 
+    public bool HasClients { get; } = calls.Exists(static call => !call.IsDelivery);
+
     public EntityType? Type => type;
 
     public Commit Commit { get; } = type?.NewCommit(version, machineVersion) ?? new Commit { ExpectedVersion = version };

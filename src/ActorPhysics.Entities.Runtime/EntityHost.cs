@@ -27,7 +27,8 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
     public bool HasClient() => _client.IsValueCreated;
 
     /// <summary>The simulator replaces it.</summary>
-    public Action<Action> RunHandlers { get; init; } = static work => HandlerThreads.Shared.Run(work);
+    public Action<Action> RunHandlers { get; init; } =
+        static work => HandlerThreads.Shared.Run(work, isDelivery: work.Target is Batch { HasClients: false });
 
     /// <summary>The entity whose handlers some work of <see cref="RunHandlers"/> runs; null for other work.</summary>
     public static string? EntityOf(Action work) => (work.Target as Batch)?.Owner.Key.ToStringUtf8();

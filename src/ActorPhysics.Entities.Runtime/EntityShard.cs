@@ -21,6 +21,7 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
     private readonly Dictionary<ByteString, Activation> _activations = [];
     private readonly LoopQueue<Batch> _ended = new(group.Loop, static batch => batch.Owner.OnBatchEnded(batch));
     private readonly LoopQueue<Action> _posted = new(group.Loop, static work => work());
+    private readonly DeliveryWindow _deliveries = new();
 
     public EntityRuntime Runtime => runtime;
 
@@ -92,6 +93,21 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
         {
             group.Local.Query(EntityRequests.Encode(request), answer);
         }
+    }
+
+    /// <summary>As <see cref="Ask"/>, for a large commit that no client waits for.</summary>
+    public void AskInTurn(EntityRequest request, int rows, Action<PeerAnswer> answer)
+    {
+        if (!_deliveries.TryAdd(rows, Commit))
+        {
+            answer(PeerAnswer.Failed(ResponseOutcome.Overloaded, "the shard is busy with the large outcomes of other timers and messages"));
+        }
+
+        void Commit(Action ended) => Ask(request, result =>
+        {
+            ended();
+            answer(result);
+        });
     }
 
     /// <summary>Reads the replica's store. Null unless it leads and the store works.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
@@ -95,6 +96,7 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
         || before.Keys != now.Keys
         || HasMoved(before.Size.Bytes, now.Size.Bytes)
         || HasMoved(before.StateSize.Bytes, now.StateSize.Bytes)
+        || HasMoved(before.DataBytes, now.DataBytes)
         || HasMoved(before.Load, now.Load);
 
     // By a quarter, and by something that is worth a word.
@@ -105,6 +107,19 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
     private static KeysReport? KeysOf(ReplicaActor replica) => replica.Ownership is not { } keys
         ? null
         : new KeysReport(keys.Since, keys.Owned, keys.Outgoing?.Id ?? default, keys.Incoming?.Id ?? default, replica.DividesByKeys);
+
+    private static long BacklogBytesOf(ReplicaActor replica)
+    {
+        try
+        {
+            return replica is { IsStopped: false, IsHalted: false } ? replica.Engine.State.Queues.StoredBytes : 0;
+        }
+        catch (InvariantViolationException storeFailed)
+        {
+            replica.Break(storeFailed);
+            return 0;
+        }
+    }
 
     private GroupReport ReportOf(in ReportedReplica replica)
     {
@@ -118,6 +133,7 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
             (int)Math.Clamp(_rates[actor.Group].PerSecond, 1, int.MaxValue))
         {
             StateSize = new ByteSize(actor.IsStopped ? 0 : Math.Max(0, actor.Engine.StateBytes)),
+            BacklogSize = new ByteSize(BacklogBytesOf(actor)),
         };
     }
 }

@@ -37,6 +37,9 @@ internal sealed class GroupQueues(StateContents state)
     /// <summary>Whether nothing is pending, in the outbox or in the store. Timers that are not due yet do not count.</summary>
     public bool AreEmpty => !state.Effects.HasPending && Stored is not { HasPending: true };
 
+    /// <inheritdoc cref="IStoredQueues.PendingBytes"/>
+    public long StoredBytes => Stored?.PendingBytes ?? 0;
+
     private IStoredQueues? Stored => _owing?.QueuesAt(state.MachineVersion);
 
     private IWorkQueues InUse => Stored ?? (IWorkQueues)state.Effects;

@@ -6,6 +6,9 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <summary>The queues of an <see cref="IOwingMachine"/>. See docs/design/scheduler.md.</summary>
 internal interface IStoredQueues : IWorkQueues
 {
+    /// <summary>An estimate of the part of the state that is pending work. Replicas may differ in it.</summary>
+    long PendingBytes { get; }
+
     /// <summary>Applies what the leader says of its attempts.</summary>
     void Settle(in ApplyContext context, Settlements settlements);
 

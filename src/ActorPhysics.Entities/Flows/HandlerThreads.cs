@@ -10,7 +10,7 @@ internal sealed class HandlerThreads
     private const int QuietTicksUntilPause = 50;
     private const int IdleMsUntilExit = 20_000;
 
-    private readonly Queue<(Action Work, long Tick)> _queue = new();
+    private readonly HandlerQueue _queue = new();
     private readonly ManualResetEventSlim _isMonitoring = new();
     private readonly ThreadLimit _limit = new(Environment.ProcessorCount, ThreadLimit.CountRunnableThreads);
     private readonly HashSet<Worker> _workers = [];
@@ -30,11 +30,12 @@ internal sealed class HandlerThreads
 
     public static HandlerThreads Shared { get; } = new();
 
-    public void Run(Action work)
+    /// <param name="isDelivery">Whether it only handles timers and messages.</param>
+    public void Run(Action work, bool isDelivery = false)
     {
         lock (_queue)
         {
-            _queue.Enqueue((work, _lastQueuedAt = _tick));
+            _queue.Add(work, isDelivery, _lastQueuedAt = _tick);
             if (!_isMonitoring.IsSet)
             {
                 _isMonitoring.Set();
@@ -69,7 +70,7 @@ internal sealed class HandlerThreads
             lock (_queue)
             {
                 (_tick, _busy) = (_tick + 1, (0, _busy.Current, _busy.Last + _busy.Blocked));
-                if (_queue.TryPeek(out (Action Work, long Tick) oldest) && oldest.Tick < _tick - 1)
+                if (_queue.OldestTick < _tick - 1)
                 {
                     // Doubling passes a thousand blocked handlers in twenty ticks.
                     WakeUpTo(Math.Min(_awake + _queue.Count, Environment.ProcessorCount + (2 * _busy.Blocked)));
@@ -151,7 +152,7 @@ internal sealed class HandlerThreads
 
             began = _tick;
             _busy.Current++;
-            return _queue.Dequeue().Work;
+            return _queue.Take();
         }
     }
 

@@ -68,6 +68,11 @@ public sealed record GroupReport(
 
     /// <summary>The size of the state alone, without the log. Release 0.3.0 and earlier report none.</summary>
     internal ByteSize StateSize { get; init; }
+
+    /// <summary>About how much of the state is timers, messages and calls that are due, and so will leave it.</summary>
+    internal ByteSize BacklogSize { get; init; }
+
+    internal long DataBytes => Math.Max(0, StateSize.Bytes - BacklogSize.Bytes);
 }
 
 /// <summary>What a group owns by its applied state.</summary>

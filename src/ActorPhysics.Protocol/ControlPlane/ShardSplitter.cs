@@ -69,7 +69,7 @@ internal sealed class ShardSplitter(ControlDesk desk)
     /// <summary>Names the first shard of each space that has outgrown automatic splits.</summary>
     public IEnumerable<ControlWait> Waits() =>
         from space in Spaces.Where(HasRoomToSplit)
-        from shard in space.Map.Shards.Where(shard => BytesOf(shard) > Policy.LargestBytes).Take(1)
+        from shard in space.Map.Shards.Where(shard => DataBytesOf(shard) > Policy.LargestBytes).Take(1)
         select new ControlWait(
             WaitSubject.Space,
             space.Space.Value,
@@ -106,7 +106,7 @@ internal sealed class ShardSplitter(ControlDesk desk)
         // One large key would otherwise have its shard halved again and again.
         UInt128 narrowest = 2 * (AllHashPoints / (uint)Policy.MostShards);
         Shard[] candidates = [.. map.Shards.Where(shard => BytesOf(shard) <= Policy.LargestBytes && ShardChoice.WidthOf(shard.Range) >= narrowest)];
-        if (candidates.MaxBy(BytesOf) is { } largest && BytesOf(largest) > Policy.SplitAbove.Bytes)
+        if (candidates.MaxBy(DataBytesOf) is { } largest && DataBytesOf(largest) > Policy.SplitAbove.Bytes)
         {
             return largest;
         }
@@ -118,4 +118,7 @@ internal sealed class ShardSplitter(ControlDesk desk)
     }
 
     private long BytesOf(Shard shard) => desk.SightOf(shard.Group)?.Report.StateSize.Bytes ?? 0;
+
+    /// <summary>A backlog is no reason for a split, although a split would have to carry it.</summary>
+    private long DataBytesOf(Shard shard) => desk.SightOf(shard.Group)?.Report.DataBytes ?? 0;
 }

@@ -102,6 +102,7 @@ public static class NodeReportCodec
         SizeBytes = (ulong)group.Size.Bytes,
         Load = (uint)group.Load,
         StateBytes = (ulong)group.StateSize.Bytes,
+        BacklogBytes = (ulong)group.BacklogSize.Bytes,
     };
 
     private static GroupReport? FromMessage(Protos.GroupReport message)
@@ -134,6 +135,7 @@ public static class NodeReportCodec
             new LeaderEpoch(message.Epoch), configuration, message.Committed, keys, new ByteSize((long)message.SizeBytes), load)
         {
             StateSize = new ByteSize((long)message.StateBytes),
+            BacklogSize = new ByteSize((long)Math.Min(message.BacklogBytes, message.StateBytes)),
         };
     }
 

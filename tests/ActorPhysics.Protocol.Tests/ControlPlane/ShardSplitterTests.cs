@@ -48,6 +48,18 @@ public sealed class ShardSplitterTests : ControllerBench
         Assert.Equal(chosen, Pass(CalmPeriods)?.Shard.Value);
     }
 
+    [Theory]
+    [InlineData(Limit, null)]
+    [InlineData(Limit - 1, 2UL)]
+    public void A_backlog_is_no_reason_for_a_split(long backlog, ulong? chosen)
+    {
+        Begin();
+        _bytesByShard[2] = 2 * Limit;
+        _edit = report => report with { Led = [.. report.Led.Select(group => group with { BacklogSize = new ByteSize(backlog) })] };
+
+        Assert.Equal(chosen, Pass(CalmPeriods)?.Shard.Value);
+    }
+
     [Fact]
     public void More_nodes_do_not_split_a_shard_that_is_too_large()
     {

@@ -34,7 +34,11 @@ public sealed class NodeReportCodecTests
         [
             new GroupReport(new LeaderEpoch(5), Configuration, IsCommitted: true, new KeysReport(new ShardMapVersion(6), KeyRange.All, new HandoffId(8), default, Divides: true), new ByteSize(900), 12),
             new GroupReport(new LeaderEpoch(1), Configuration, IsCommitted: false, new KeysReport(new ShardMapVersion(1), null, default, new HandoffId(9), Divides: false), default, 1),
-            new GroupReport(new LeaderEpoch(1), Configuration, IsCommitted: false, Keys: null, default, 1) { StateSize = new ByteSize(700) },
+            new GroupReport(new LeaderEpoch(1), Configuration, IsCommitted: false, Keys: null, default, 1)
+            {
+                StateSize = new ByteSize(700),
+                BacklogSize = new ByteSize(200),
+            },
         ],
         [new HostedReplica(new GroupId(7), new GroupIncarnation(77), new ReplicaId(1))])
     {
@@ -61,6 +65,7 @@ public sealed class NodeReportCodecTests
         Assert.True(read.HasWrongClock);
         Assert.True(read.KnowsSetReplicas);
         Assert.Equal(700, read.Led[2].StateSize.Bytes);
+        Assert.Equal(500, read.Led[2].DataBytes);
         Assert.Equal(
             Report.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)),
             read.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)));

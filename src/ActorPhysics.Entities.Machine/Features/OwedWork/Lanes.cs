@@ -9,11 +9,17 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal sealed class Lanes(EntityTables tables)
 {
+    private const int RowOverheadBytes = 40;
+    private const int AveragedItems = 16;
+
     // What the leader's scheduler has yet to hear of. It decides no state.
     private readonly Dictionary<(string Queue, LaneState State), byte[]> _lowestAdded = [];
 
     /// <summary>Changes whenever a queue's index gets a row. It decides no state.</summary>
     public long Revision { get; private set; }
+
+    /// <summary>About what an item takes in the store, judged by the recent ones. It decides no state.</summary>
+    public int BytesPerItem { get; private set; } = 256;
 
     public LaneRow? Find(ReadOnlySpan<byte> lane) => tables.Find(lane, LaneRow.Parser);
 
@@ -30,6 +36,7 @@ internal sealed class Lanes(EntityTables tables)
         tables.Queues.Count(item, 1);
 
         byte[] key = OwedKeys.Lane(entity, item);
+        BytesPerItem += ((2 * key.Length) + item.CalculateSize() + RowOverheadBytes - BytesPerItem) / AveragedItems;
         LaneRow? lane = item.IsUnordered ? null : Find(key);
         item.Position = lane?.End ?? 0;
         if (lane is null)

@@ -11,6 +11,8 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
 {
     public bool HasPending => machine.Tables.Queues.Rows.Any(queue => queue.Pending > 0);
 
+    public long PendingBytes => machine.Tables.Queues.Rows.Sum(queue => queue.Pending) * machine.Tables.Lanes.BytesPerItem;
+
     public bool IsFull(string queue, INodeCapacity capacity) => machine.Tables.Queues.Find(queue)?.Pending >= capacity.MaxBacklogOf(queue);
 
     public List<string>? FindFull(INodeCapacity capacity)
