@@ -22,7 +22,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     private long _formerRevisions;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.ErasureMarkVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.FeedPassVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 

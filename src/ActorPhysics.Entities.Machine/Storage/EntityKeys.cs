@@ -25,6 +25,7 @@ internal enum EntityTable : byte
     Lanes = (byte)'l',
     NamedCalls = (byte)'n',
     Followers = (byte)'o',
+    ErasedInFeed = (byte)'p',
     QueueIndex = (byte)'q',
     Receipts = (byte)'r',
     Timers = (byte)'t',

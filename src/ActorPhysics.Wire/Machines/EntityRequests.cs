@@ -45,6 +45,9 @@ internal static class EntityRequests
     /// <summary>The version of the machine whose mark of an erasure says which events it has replaced.</summary>
     public const int ErasureMarkVersion = 6;
 
+    /// <summary>From this version on, erasures share a walk through the feed of changes, in bounded steps.</summary>
+    public const int FeedPassVersion = 7;
+
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
     public const int MaxQuestions = 256;
 
@@ -156,6 +159,7 @@ internal static class EntityRequests
 
     private static bool IsValid(Scan scan) =>
         scan is { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } && IsKey(scan.Prefix.Span)
+        && scan.OutdatedStamps.Count <= MaxPageRows && scan.OutdatedStamps.All(stamp => stamp.Length <= MaxNameBytes)
         && (scan.Range is null || scan is { Index: [OrderedMark, ..], Range: { From.Length: <= MaxPositionBytes, To.Length: <= MaxPositionBytes } });
 
     private static bool NeedsScheduler(Outcome outcome) =>

@@ -36,31 +36,6 @@ internal static class ChangeFeed
         }
     }
 
-    /// <summary>Turns each of an entity's entries into one of a deletion, so that a watcher who is behind sees no former state.</summary>
-    public static void Erase(EntityTables tables, ReadOnlySpan<byte> entity)
-    {
-        List<(byte[] Key, int Bytes)> entries = [];
-        for (StoreCursor row = tables.Feed.From(tables.Feed.Earliest); row.MoveNext();)
-        {
-            if (!row.Value.IsEmpty && EntityKeys.EntityOf(row.Key).SequenceEqual(entity))
-            {
-                entries.Add((row.Key.ToArray(), row.Value.Length));
-            }
-        }
-
-        foreach ((byte[] key, int bytes) in entries)
-        {
-            tables.Store.Put(key, []);
-            tables.FeedBytes -= bytes;
-            byte[] pastKey = PastStates.KeyOf(entity, EntityKeys.TimeOf(key));
-            if (tables.Store.TryGet(pastKey, out ReadOnlyMemory<byte> past))
-            {
-                tables.FeedBytes -= CostOf(pastKey, past.Span);
-                tables.Store.Delete(pastKey);
-            }
-        }
-    }
-
     /// <summary>An entry without a key marks a cliff.</summary>
     public static StreamReply Read(EntityTables tables, ReadFeed read, bool omitsStates)
     {
@@ -85,7 +60,8 @@ internal static class ChangeFeed
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
             if (isType ? entity.StartsWith(watched) : entity.SequenceEqual(watched))
             {
-                var change = new EventRecord { Data = omitsStates ? ByteString.Empty : StateOf(tables, cursor.Key, cursor.Value) };
+                bool isBlank = omitsStates || FeedErasures.Hides(tables, cursor.Key);
+                var change = new EventRecord { Data = isBlank ? ByteString.Empty : StateOf(tables, cursor.Key, cursor.Value) };
                 reply.Entries.Add(new FeedEntry { Stream = ByteString.CopyFrom(entity), Clock = EntityKeys.TimeOf(cursor.Key), Group = EntityKeys.GroupOf(cursor.Key), Event = change });
                 bytes += CostOf(cursor.Key, change.Data.Span);
                 reply.HasMore = bytes >= EntityQueries.PageBytes || reply.Entries.Count == read.Limit;

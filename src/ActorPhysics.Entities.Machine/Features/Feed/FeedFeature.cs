@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -13,18 +14,36 @@ internal sealed class FeedFeature : Feature
             EntityAt = static _ => EntityKeys.TimedBytes + sizeof(ulong),
         },
         Table.BesideState(EntityTable.PastStates, afterDeletion: Remains.Data, afterErasure: Remains.Nothing),
+        Table.BesideState(EntityTable.ErasedInFeed, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing),
     ];
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
-        ChangeFeed.Erase(write.Tables, write.Entity);
+        if (write.Context.MachineVersion >= EntityRequests.FeedPassVersion)
+        {
+            FeedErasures.Add(write.Tables, write.Context, write.Entity);
+        }
+        else
+        {
+            FeedErasures.EraseAtOnce(write.Tables, write.Entity);
+        }
+
         write.Row.PatchedChanges = 0;
     }
 
     public override void Expire(EntityTables tables, int outcomes) => ChangeFeed.Trim(tables);
 
+    public override ulong NextDue(EntityTables tables) => tables.Catalog.FeedPass is null ? Never : AtOnce;
+
+    public override void Step(EntityTables tables, in ApplyContext context) => FeedErasures.Step(tables);
+
     public override void OnMerge(EntityTables tables, Catalog arriving)
     {
+        if (arriving.FeedPass is not null)
+        {
+            FeedErasures.BeginPass(tables);
+        }
+
         foreach (TypeRow type in arriving.Rows)
         {
             TypeRow own = tables.ChangeType(IndexRows.PrefixOf(type).Span);
@@ -35,9 +54,9 @@ internal sealed class FeedFeature : Feature
     public override void Recount(EntityTables tables)
     {
         tables.FeedBytes = 0;
-        foreach (Table table in Tables)
+        foreach (EntityTable table in (ReadOnlySpan<EntityTable>)[EntityTable.Feed, EntityTable.PastStates])
         {
-            for (StoreCursor row = tables.Scan(table.Id); row.MoveNext();)
+            for (StoreCursor row = tables.Scan(table); row.MoveNext();)
             {
                 tables.FeedBytes += ChangeFeed.CostOf(row.Key, row.Value);
             }
