@@ -14,6 +14,7 @@ internal static class EntityQueries
     /// <summary>A page ends with the row that reaches this size.</summary>
     public const int PageBytes = 256 * 1024;
 
+    private const int MaxDeletedPassed = 2048;
     private const int MaxDueTimersCounted = 10_000;
 
     public static IMessage Answer(EntityTables tables, EntityRequest request) => request.OperationCase switch
@@ -53,6 +54,7 @@ internal static class EntityQueries
 
         if (scan.Range is not null)
         {
+            StampRows.ReadOutdated(tables, scan, page);
             OrderedRows.Read(tables, scan, page);
             return page;
         }
@@ -61,6 +63,7 @@ internal static class EntityQueries
         byte[] prefix = [.. table, .. scan.Prefix.Span];
         byte[] from = scan.After.Span.SequenceCompareTo(scan.Prefix.Span) < 0 ? prefix : [.. table, .. scan.After.Span, 0];
         int bytes = 0;
+        int deleted = 0;
         for (StoreCursor cursor = tables.Store.Scan(from, EntityKeys.After(prefix)); !page.HasMore && cursor.MoveNext();)
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
@@ -70,6 +73,11 @@ internal static class EntityQueries
             {
                 page.Rows.Add(WithoutCallers(row, entity));
                 bytes += entity.Length + row.State.Length;
+            }
+            else if (row.Version == 0 && scan.TakesShortPage && ++deleted == MaxDeletedPassed)
+            {
+                page.HasMore = true;
+                page.PassedThrough = ByteString.CopyFrom(entity);
             }
         }
 

@@ -194,11 +194,15 @@ public sealed class EntityStates<TState>
     private ByteString PrefixOf(string prefix) => prefix == "" ? _type.Prefix : _type.KeyOf(prefix);
 
     /// <summary>Null if the state is unreadable, and the caller has asked to skip it.</summary>
-    private TState? TryRead(ByteString key, ByteString stored)
+    private TState? TryRead(ByteString key, ByteString stored, IndexSearch? search = null)
     {
         try
         {
             return (TState)_type.Read(_type.IdOf(key), stored);
+        }
+        catch (EntityException) when (search?.ShowsOtherValue(stored) == true)
+        {
+            return null;
         }
         catch (EntityException fault) when (_onUnreadable is not null)
         {
@@ -291,7 +295,7 @@ public sealed class EntityStates<TState>
                 return rows[i - 1].Key;
             }
 
-            if (TryRead(row.Key, row.State) is { } state && search?.Matches(state) != false)
+            if (TryRead(row.Key, row.State, search) is { } state && search?.Matches(state) != false)
             {
                 items.Add(_type.IdOf(row.Key), state);
             }

@@ -24,9 +24,26 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     /// <inheritdoc cref="JoinAsync"/>
     public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
     {
-        (KeyRange Range, ScanPage Page)[] pages = await ReadShardsAsync(scan, level, cancellation).ConfigureAwait(false);
-        (List<EntityRow> rows, ByteString? end) = await JoinAsync(pages, cancellation).ConfigureAwait(false);
-        return rows.Count > scan.Limit ? (rows[..scan.Limit], rows[scan.Limit - 1].Key) : (rows, end);
+        var rest = new Scan(scan) { TakesShortPage = true };
+        List<EntityRow> rows = [];
+        while (true)
+        {
+            (KeyRange Range, ScanPage Page)[] pages = await ReadShardsAsync(rest, level, cancellation).ConfigureAwait(false);
+            (List<EntityRow> more, ByteString? end) = await JoinAsync(pages, cancellation).ConfigureAwait(false);
+            rows.AddRange(more);
+            if (rows.Count > scan.Limit)
+            {
+                return (rows[..scan.Limit], rows[scan.Limit - 1].Key);
+            }
+
+            // No page ends at a deleted entity: it could be empty, and its token would show an id that no read filter has seen.
+            if (!Array.Exists(pages, each => each.Page.PassedThrough == end))
+            {
+                return (rows, end);
+            }
+
+            rest.After = end;
+        }
     }
 
     /// <summary>Returns the rows, and the key or position after which the next page begins; null on the last page.</summary>
@@ -42,7 +59,7 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     public static (List<EntityRow> Rows, ByteString? Next) Join(IReadOnlyList<(KeyRange Range, ScanPage Page)> pages, ShardingKind kind)
     {
         // Beyond the first page that was cut short, rows may be missing. After a merge a shard also answers for other ranges.
-        ByteString? end = pages.Where(each => each.Page.HasMore).Select(each => PlaceOf(each.Page.Rows[^1])).Min(KeyOrder);
+        ByteString? end = pages.Where(each => each.Page.HasMore).Select(each => EndOf(each.Page)).Min(KeyOrder);
         List<EntityRow> rows = [.. pages.SelectMany(each => each.Page.Rows.Where(row => each.Range.Contains(kind, row.Key.Span)))
             .Where(row => end is null || KeyOrder.Compare(PlaceOf(row), end) <= 0).DistinctBy(row => row.Key).OrderBy(PlaceOf, KeyOrder)];
         return (rows, end);
@@ -80,4 +97,6 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     }
 
     private static ByteString PlaceOf(EntityRow row) => row.Position.IsEmpty ? row.Key : row.Position;
+
+    private static ByteString EndOf(ScanPage page) => page.PassedThrough.IsEmpty ? PlaceOf(page.Rows[^1]) : page.PassedThrough;
 }

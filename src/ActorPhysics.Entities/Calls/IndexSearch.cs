@@ -28,6 +28,8 @@ internal sealed class IndexSearch(StateIndex index, object value)
 
     public bool MayMatch(ByteString stored) => !ReadsOutdated || index.MayMatch(stored.Span, _wanted);
 
+    public bool ShowsOtherValue(ByteString unreadable) => index.ShowsOtherValue(unreadable.Span, _wanted);
+
     public bool Matches(object state) => !ReadsOutdated || index.Matches(state, _wanted);
 
     /// <inheritdoc cref="EntityScan.JoinAsync"/>

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -14,23 +15,38 @@ namespace ActorPhysics.Entities.Queries;
 /// </summary>
 internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, QueryPlan plan, int limit, CancellationToken cancellation)
 {
+    private ByteString[] _outdated = [];
+
     public List<(KeyRange Range, ScanPage Page)> Pages { get; } = [];
 
     public IEnumerable<StampRow> Stamps => Pages.SelectMany(each => each.Page.Stamps);
 
-    /// <summary>Whether the rows of all states are right for this build.</summary>
-    public bool AreTrusted => Pages.TrueForAll(each => each.Page.HasAllStamps) && Stamps.All(plan.Index.Trusts);
+    /// <summary>Whether each state either has rows that are right for this build, or has come whole in <see cref="ScanPage.Outdated"/>.</summary>
+    public bool AreComplete => Pages.TrueForAll(each => each.Page.HasAllStamps
+        && UntrustedIn(each.Page).All(row => each.Page.HasAllOutdated && _outdated.Contains(row.Stamp)));
 
-    private bool MayHaveOtherNames => plan.Equal.Any(value => value.Named is not null && !Stamps.All(stamp => stamp.Fits(value.Member.Spellings!)));
+    private bool MayHaveOtherNames =>
+        plan.Equal.Any(value => value.Named is not null && !Stamps.Where(plan.Index.Trusts).All(stamp => stamp.Fits(value.Member.Spellings!)));
 
     public async Task ReadAsync()
     {
         await ReadSpellingsAsync(searchesNames: false).ConfigureAwait(false);
-        if (AreTrusted && MayHaveOtherNames)
+        if (!AreComplete && Pages.TrueForAll(each => HasFewOutdated(each.Page)))
+        {
+            _outdated = [.. Pages.SelectMany(each => UntrustedIn(each.Page)).Select(row => row.Stamp).Distinct().Take(EntityRequests.MaxPageRows)];
+            Pages.Clear();
+            await ReadSpellingsAsync(searchesNames: false).ConfigureAwait(false);
+        }
+
+        if (AreComplete && MayHaveOtherNames)
         {
             await ReadSpellingsAsync(searchesNames: true).ConfigureAwait(false);
         }
     }
+
+    private IEnumerable<StampRow> UntrustedIn(ScanPage page) => page.Stamps.Where(row => !plan.Index.Trusts(row));
+
+    private bool HasFewOutdated(ScanPage page) => page.HasAllStamps && UntrustedIn(page).Sum(row => row.States) <= EntityRequests.MaxPageRows;
 
     /// <summary>This build's spelling comes last, because a state that is rewritten between the reads moves there.</summary>
     private async Task ReadSpellingsAsync(bool searchesNames)
@@ -105,5 +121,7 @@ internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, Quer
     }
 
     private Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(PositionRange range, int rows) => shards.ReadShardsAsync(
-        new Scan { Prefix = typePrefix, Index = plan.Index.StoredName, Range = range, Limit = rows }, ReadLevel.Strong, cancellation);
+        new Scan { Prefix = typePrefix, Index = plan.Index.StoredName, Range = range, Limit = rows, OutdatedStamps = { _outdated } },
+        ReadLevel.Strong,
+        cancellation);
 }

@@ -14,9 +14,9 @@ namespace ActorPhysics.Entities.Queries;
 
 /// <summary>
 /// Reads a range of an ordered index from all shards. Its rows are right only for states that were written under this build's meaning of the
-/// members. While there are others, it reads all states instead. See docs/design/queries.md.
+/// members. It reads the others themselves, and all states while those are many. See docs/design/queries.md.
 /// </summary>
-/// <param name="onUnreadable">Decides about a state that has to be read, and cannot. It returns the JSON to go by, or null to skip it.</param>
+/// <param name="onUnreadable">Decides about an unreadable state that may match. It returns the JSON to go by, or null to skip it.</param>
 internal sealed class OrderedSearch(
     EntityCaller caller, EntityType type, TimeSpan timeout, Func<EntityRow, EntityException, ByteString?> onUnreadable, ReadGate? gate = null)
 {
@@ -82,12 +82,13 @@ internal sealed class OrderedSearch(
     {
         var ranges = new IndexRanges(_shards, type.Prefix, plan, limit, cancellation);
         await ranges.ReadAsync().ConfigureAwait(false);
-        if (!ranges.AreTrusted)
+        if (!ranges.AreComplete)
         {
             return null;
         }
 
-        ByteString[] marked = [.. ranges.Stamps.Where(row => row.Has(UnkeyedValues.Mark)).Select(row => row.Stamp).Distinct()];
+        ByteString[] marked =
+            [.. ranges.Stamps.Where(row => row.Has(UnkeyedValues.Mark) && plan.Index.Trusts(row)).Select(row => row.Stamp).Distinct()];
         if (plan.Range.OmitsStates && plan.Equal.Any(value => value.UnkeyedJson is not null || (value.IsAmbiguous && marked.Length > 0)))
         {
             QueryPlan withStates = plan with { Range = new PositionRange(plan.Range) { OmitsStates = false } };
@@ -100,9 +101,19 @@ internal sealed class OrderedSearch(
             ranges.Pages.Add((KeyRange.All, await ReadStatesAsync(plan, byStamp, limit, cancellation).ConfigureAwait(false)));
         }
 
+        List<EntityRow> outdated = await MatchOutdatedAsync(plan, ranges, cancellation).ConfigureAwait(false);
+        ranges.Pages.Add((KeyRange.All, new ScanPage { Rows = { outdated } }));
         (List<EntityRow> rows, ByteString? next) = await _shards.JoinAsync(ranges.Pages, cancellation).ConfigureAwait(false);
-        rows.RemoveAll(row => !plan.Matches(row.Position, row.State));
+        HashSet<object> matched = new(outdated, ReferenceEqualityComparer.Instance);
+        rows.RemoveAll(row => !matched.Contains(row) && !plan.Matches(row.Position, row.State));
         return (rows, next);
+    }
+
+    private async Task<List<EntityRow>> MatchOutdatedAsync(QueryPlan plan, IndexRanges ranges, CancellationToken cancellation)
+    {
+        (KeyRange, ScanPage)[] pages =
+            [.. from each in ranges.Pages where each.Page.Outdated.Count > 0 select (each.Range, new ScanPage { Rows = { each.Page.Outdated } })];
+        return pages is [] ? [] : (await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false)).Rows.FindAll(row => TryPlace(plan, row));
     }
 
     /// <summary>Returns the first matches among all the states of a scan.</summary>
@@ -124,21 +135,10 @@ internal sealed class OrderedSearch(
     {
         for (ByteString? after = ByteString.Empty; after is not null;)
         {
-            var scan = new Scan(states) { Prefix = type.Prefix, After = after, Limit = EntityRequests.MaxPageRows };
+            var scan = new Scan(states) { Prefix = type.Prefix, After = after, Limit = EntityRequests.MaxPageRows, TakesShortPage = true };
             (KeyRange, ScanPage)[] pages = await _shards.ReadShardsAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
             (List<EntityRow> rows, after) = await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
-            foreach (EntityRow row in rows)
-            {
-                if (InOwnForm(plan, row) is { } state && SortKeys.Of(plan.Index.StoredName, state.Span, out _) is { } key)
-                {
-                    row.Position = ByteString.CopyFrom(OrderedRows.PositionOf(key, row.Key.Span, plan.Range.IsDescending));
-                    if (plan.Matches(row.Position, state))
-                    {
-                        visit(row);
-                    }
-                }
-            }
-
+            rows.FindAll(row => TryPlace(plan, row)).ForEach(visit);
             RequireTime(
                 after is not null,
                 $"The query by {plan.Index} had to read the states that another build stored, and ran out of time. It is fast again once every "
@@ -146,16 +146,29 @@ internal sealed class OrderedSearch(
         }
     }
 
-    private ByteString? InOwnForm(QueryPlan plan, EntityRow row)
+    /// <summary>Gives a row the position that its state has for this build, and returns whether it matches.</summary>
+    private bool TryPlace(QueryPlan plan, EntityRow row)
     {
         try
         {
-            return plan.Index.InOwnForm(type, type.IdOf(row.Key), row.State);
+            return TryPlace(plan, row, plan.Index.InOwnForm(type, type.IdOf(row.Key), row.State));
         }
         catch (EntityException fault)
         {
-            return onUnreadable(row, fault);
+            bool isOfOtherValue = plan.Index.Members.All(member => member.IsPlainIn(row.State.Span)) && !TryPlace(plan, row, row.State);
+            return !isOfOtherValue && onUnreadable(row, fault) is { } json && TryPlace(plan, row, json);
         }
+    }
+
+    private static bool TryPlace(QueryPlan plan, EntityRow row, ByteString state)
+    {
+        if (SortKeys.Of(plan.Index.StoredName, state.Span, out _) is not { } key)
+        {
+            return false;
+        }
+
+        row.Position = ByteString.CopyFrom(OrderedRows.PositionOf(key, row.Key.Span, plan.Range.IsDescending));
+        return plan.Matches(row.Position, state);
     }
 
     private void RequireTime(bool goesOn, string problem)

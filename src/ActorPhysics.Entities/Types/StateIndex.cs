@@ -102,6 +102,10 @@ internal sealed class StateIndex : IndexedMember
         }
     }
 
+    /// <summary>Whether an unreadable state plainly has another value.</summary>
+    public bool ShowsOtherValue(ReadOnlySpan<byte> stored, byte[] wanted) =>
+        IsPlainIn(stored) && !Contains(IndexRows.ValuesIn(stored, Encoding.UTF8.GetBytes(StoredName)), wanted);
+
     private static bool Contains(List<byte[]> values, byte[] wanted) => values.Exists(each => each.AsSpan().SequenceEqual(wanted));
 
     /// <summary>What the shard would index for a member with this JSON.</summary>

@@ -10,6 +10,7 @@ public abstract class IndexedMember
 {
     private readonly StoredProperty _property;
     private readonly StoredType _item;
+    private readonly int _latestStep;
 
     /// <exception cref="NotSupportedException">The member is not stored.</exception>
     protected IndexedMember(StoredCodec codec, string name, bool ignoresSteps)
@@ -23,6 +24,7 @@ public abstract class IndexedMember
         }
 
         _property = property;
+        _latestStep = state.Steps.Latest;
         Type? item = property.Member.Value?.Items is [var only] ? only.Shape.Type : null;
         IsCollection = item is not null;
         ValueType = item ?? Nullable.GetUnderlyingType(property.Member.Type) ?? property.Member.Type;
@@ -92,13 +94,34 @@ public abstract class IndexedMember
         _ => value is not (Enum or Guid),
     };
 
+    /// <summary>
+    /// Whether a state that cannot be read as a whole still shows this member: as this build writes it, with no code of the user's behind it, and
+    /// untouched by a later build's migration step.
+    /// </summary>
+    public bool IsPlainIn(ReadOnlySpan<byte> stored)
+    {
+        try
+        {
+            return Description.Code.Length == 0
+                && (JsonIn(stored, MigrationSteps.VersionName)?.GetInt32() ?? 0) <= _latestStep
+                && JsonIn(stored, StoredName) is { } json
+                && Rewrite(json, stored) == json.GetRawText();
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>The JSON of the whole member in a state; null if its getter throws.</summary>
     protected string? WriteFrom(object state) => _property.TryGetStoredValue(state, out object? value) ? Write(value) : null;
 
     /// <summary>The stored member as this build would write it; null if that takes the rest of the state.</summary>
-    protected string? RewriteFrom(ReadOnlySpan<byte> stored) => IsDirect && !MigrationSteps.MayBeIn(stored) && JsonIn(stored, StoredName) is { } json
-        ? Write(_property.Value.Read(json, new ReadContext(JsonRole.State, JsonTrailer.Of(stored))))
-        : null;
+    protected string? RewriteFrom(ReadOnlySpan<byte> stored) =>
+        IsDirect && !MigrationSteps.MayBeIn(stored) && JsonIn(stored, StoredName) is { } json ? Rewrite(json, stored) : null;
+
+    private string Rewrite(JsonElement member, ReadOnlySpan<byte> stored) =>
+        Write(_property.Value.Read(member, new ReadContext(JsonRole.State, JsonTrailer.Of(stored))));
 
     private string Write(object? value) => _property.Value.TextOf(value, new WriteContext(JsonRole.State));
 

@@ -24,10 +24,12 @@ internal sealed class TestShard : INodeCapacity
     private Scheduler? _scheduler;
     private ulong _elapsedMs;
 
-    public TestShard(int version = EntityRequests.SchedulerVersion, ulong incarnation = 7)
+    public TestShard(int version = EntityRequests.SchedulerVersion, ulong incarnation = 7, StateStore? store = null)
     {
-        State =
-            new ReplicatedState(EntityMachine.Definition, new GroupId(1), SessionLimits.Default) { Incarnation = new GroupIncarnation(incarnation) };
+        StateMachineDefinition definition = store is null
+            ? EntityMachine.Definition
+            : new(EntityRequests.Name, EntityMachine.Definition.Version, () => new EntityMachine(store)) { VerifiesSnapshots = false };
+        State = new ReplicatedState(definition, new GroupId(1), SessionLimits.Default) { Incarnation = new GroupIncarnation(incarnation) };
         Raise(version);
     }
 

@@ -53,6 +53,7 @@ internal static class OrderedRows
             return;
         }
 
+        HashSet<ByteString> outdated = [.. page.Outdated.Select(row => row.Key)];
         byte[] head = HeadOf(scan.Index, scan.Prefix.Span, range.IsDescending);
         StoreCursor cursor = tables.Store.Scan([.. head, .. range.From.Span], [.. head, .. range.To.Span]);
         for (int bytes = 0; cursor.MoveNext();)
@@ -64,6 +65,11 @@ internal static class OrderedRows
             }
 
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
+            if (outdated.Count > 0 && outdated.Contains(ByteString.CopyFrom(entity)))
+            {
+                continue;
+            }
+
             EntityRow row = EntityQueries.WithoutCallers(range.OmitsStates ? new EntityRow() : tables.RowOf(entity), entity);
             row.Position = ByteString.CopyFrom(cursor.Key[HeadBytes..^sizeof(ushort)]);
             page.Rows.Add(row);

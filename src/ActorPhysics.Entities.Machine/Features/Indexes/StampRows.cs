@@ -1,5 +1,7 @@
 using System.Text;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -8,6 +10,8 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The index on each state's <see cref="StateStamp"/>. Invariant: a type's counts are those of its rows in this index.</summary>
 internal static class StampRows
 {
+    private const int MaxOutdatedBytes = 512 * 1024;
+
     private static readonly byte[] Name = Encoding.UTF8.GetBytes(StateStamp.IndexName);
 
     /// <summary>Whether the counts cover every state of the type.</summary>
@@ -50,6 +54,35 @@ internal static class StampRows
         {
             Count(type, stamp, 1);
         }
+    }
+
+    /// <summary>Adds the states with the scan's outdated stamps to the page: all of them, or none if they are too many.</summary>
+    public static void ReadOutdated(EntityTables tables, Scan scan, ScanPage page)
+    {
+        if (scan.OutdatedStamps.Count == 0 || !page.HasAllStamps)
+        {
+            return;
+        }
+
+        int bytes = 0;
+        foreach (StampRow stamp in page.Stamps.Where(each => scan.OutdatedStamps.Contains(each.Stamp)))
+        {
+            byte[] prefix = EntityKeys.Index(Name, stamp.Stamp.Span, scan.Prefix.Span);
+            for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+            {
+                if (page.Outdated.Count == EntityRequests.MaxPageRows || bytes >= MaxOutdatedBytes)
+                {
+                    page.Outdated.Clear();
+                    return;
+                }
+
+                ReadOnlySpan<byte> entity = EntityKeys.EntityOf(row.Key);
+                page.Outdated.Add(EntityQueries.WithoutCallers(tables.RowOf(entity), entity));
+                bytes += entity.Length + page.Outdated[^1].State.Length;
+            }
+        }
+
+        page.HasAllOutdated = true;
     }
 
     private static bool IsIndexed(EntityTables tables, ReadOnlySpan<byte> entity, byte[] stamp) =>

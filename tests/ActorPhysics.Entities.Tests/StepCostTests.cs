@@ -1,0 +1,139 @@
+using System.Buffers;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Tests.Scheduling;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Tests;
+
+/// <summary>Counts the rows that each entry and query takes from the disk, in a shard with far more rows than any of them may read.</summary>
+public sealed class StepCostTests
+{
+    private const int Entities = 12_000;
+    private const int Budget = 5000;
+
+    private readonly CountingTable _disk = new();
+    private readonly TestShard _shard;
+
+    public StepCostTests()
+    {
+        _shard = new TestShard(EntityMachine.Definition.Version, store: new StateStore(_disk, count: 0, sizeBytes: 0));
+        CommitEach(() => TestShard.Setting(TestShard.Timer("due", TestShard.Start + 60_000)));
+    }
+
+    [Fact]
+    public void A_hundred_erasures_together_cost_one_step()
+    {
+        WithinBudget(() =>
+        {
+            for (int i = 0; i < 100; i++)
+            {
+                _shard.Commit($"t/{i}", new Outcome { Deleted = true, Erases = true });
+            }
+        });
+
+        FinishJobs();
+        Assert.Equal(Entities - 100, _shard.Machine.Tables.Catalog.Rows[0].Entities);
+    }
+
+    [Fact]
+    public void An_index_is_built_and_dropped_in_steps()
+    {
+        foreach (Commit commit in new Commit[] { new() { Indexes = { "name" } }, new() { DroppedIndexes = { "name" } } })
+        {
+            WithinBudget(() => _shard.Apply(new EntityRequest { Key = ByteString.CopyFromUtf8("t/0"), Commit = commit }));
+            FinishJobs();
+            Assert.Equal(commit.Indexes.Count, _shard.Machine.Tables.Catalog.Rows[0].Indexes.Count(index => index.Member == "name"));
+        }
+    }
+
+    [Fact]
+    public void Timers_that_are_due_together_fire_in_steps()
+    {
+        _shard.Now += 60_000;
+        FinishJobs();
+        Assert.Equal(Entities, _shard.Machine.Tables.Catalog.Rows[0].FiredTimers);
+    }
+
+    [Fact]
+    public void A_list_passes_deleted_entities_in_steps()
+    {
+        CommitEach(() => new Outcome { Deleted = true, Origin = new Origin { Caller = 1, Sequence = 1, SentAt = TestShard.Start } });
+        _shard.Commit("t/5000-alive", new Outcome());
+        _shard.Commit("t/last", new Outcome());
+
+        List<string> found = [];
+        for (ByteString? after = ByteString.Empty; after is not null;)
+        {
+            var scan = new Scan { Prefix = ByteString.CopyFromUtf8("t/"), After = after, Limit = 10, TakesShortPage = true };
+            var answer = new ArrayBufferWriter<byte>();
+            WithinBudget(() => _shard.Machine.Query(new EntityRequest { Scan = scan }.ToByteArray(), answer));
+            (List<EntityRow> rows, after) = EntityScan.Join([(KeyRange.All, ScanPage.Parser.ParseFrom(answer.WrittenSpan))], ShardingKind.Hash);
+            found.AddRange(rows.Select(row => row.Key.ToStringUtf8()));
+        }
+
+        Assert.Equal(["t/5000-alive", "t/last"], found);
+    }
+
+    private void CommitEach(Func<Outcome> outcome)
+    {
+        for (int i = 0; i < Entities; i++)
+        {
+            WithinBudget(() => _shard.Commit($"t/{i}", outcome()));
+        }
+    }
+
+    private void FinishJobs()
+    {
+        while (_shard.Machine.NextDue <= new LogTime(_shard.Now))
+        {
+            WithinBudget(() => _shard.Wait(0));
+        }
+    }
+
+    private void WithinBudget(Action step)
+    {
+        _shard.Machine.Tables.Store.WriteBatch();
+        _disk.RowsRead = 0;
+        step();
+        Assert.InRange(_disk.RowsRead, 0, Budget);
+    }
+
+    private sealed class CountingTable : IStoreTable, IStoreWriter
+    {
+        private readonly StateStore _rows = new();
+
+        public int RowsRead { get; set; }
+
+        public long BatchBytes => long.MaxValue;
+
+        public byte[]? Get(ReadOnlySpan<byte> key)
+        {
+            RowsRead++;
+            return _rows.TryGet(key, out ReadOnlyMemory<byte> value) ? value.ToArray() : null;
+        }
+
+        public bool Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page)
+        {
+            for (StoreCursor row = _rows.Scan(from, to); page.Count < maxEntries && row.MoveNext(); RowsRead++)
+            {
+                page.Add(new StoreEntry(row.Key.ToArray(), row.Value.ToArray()));
+            }
+
+            return page.Count == maxEntries;
+        }
+
+        public IStoreView Freeze(out IDisposable? lease) => throw new NotSupportedException();
+
+        public void Write(Action<IStoreWriter> write) => write(this);
+
+        public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => _rows.Put(key, value);
+
+        public void Delete(ReadOnlySpan<byte> key) => _rows.Delete(key);
+    }
+}

@@ -1,0 +1,100 @@
+using System.Text.Json.Nodes;
+using ActorPhysics.Entities;
+using ActorPhysics.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Shop;
+
+/// <summary>Queries beside states that the sweep cannot rewrite, and lists beside deleted ones.</summary>
+public sealed class OutdatedStateTests
+{
+    [Theory]
+    [BothHosts]
+    public async Task A_state_whose_step_throws_costs_other_queries_one_row_and_fails_none(Host host)
+    {
+        bool isDeployed = false;
+        await using HostCluster cluster = await Customers.StartAsync(
+            host, machines => _ = isDeployed ? machines.AddEntity<Holder<Split>>("person") : machines.AddEntity<Holder<Whole>>("person"));
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(i => cluster.EntitiesOf(1).Get<Holder<Whole>>($"{i}")
+            .AskAsync(new Whole { Email = $"{i}@example.com", Name = i == 7 ? "Mononym" : "Anna Smith" })));
+        await cluster.StopAsync(1);
+        isDeployed = true;
+        await cluster.StartAsync(1);
+        EntityClient entities = cluster.EntitiesOf(1);
+        await HostCluster.UntilAsync(async () => await entities.States<Split>().CountOutdatedAsync() == 1);
+
+        var seen = new SeenIds();
+        await using ServiceProvider services = new ServiceCollection().AddSingleton<IEntityReadFilter>(seen).BuildServiceProvider();
+        EntityClient remote = EntityClient.Remote(await cluster.ConnectAsync(), services).WithTimeout(Customers.Patience);
+        EntityStates<Split> people = remote.States<Split>("person");
+        Assert.Equal(["3"], (await people.Where(person => person.Email == "3@example.com").ReadAsync()).Items.Keys);
+        Assert.Equal(1, await people.Where(person => person.Email == "3@example.com").CountAsync());
+        Assert.Equal(["3"], (await people.FindAsync(person => person.Email, "3@example.com")).Items.Keys);
+        Assert.Equal(["3", "7"], seen.Ids);
+
+        // It is not lost in silence, and it keeps its unique value.
+        await Assert.ThrowsAsync<EntityException>(() => people.Where(person => person.Email == "7@example.com").ReadAsync());
+        await Assert.ThrowsAsync<EntityException>(() => people.FindAsync(person => person.Email, "7@example.com"));
+        await Assert.ThrowsAsync<EntityException>(() => people.Where(person => person.LastName == "Jones").ReadAsync());
+        await Assert.ThrowsAsync<RefusedException>(() => entities.Get<Holder<Split>>("new").AskAsync(new Split { Email = "7@example.com" }));
+        await entities.Get<Holder<Split>>("new").AskAsync(new Split { Email = "new@example.com" });
+
+        // The earlier build cannot know what the step has done to the member.
+        await Assert.ThrowsAsync<EntityException>(() => remote.States<Whole>("person").Where(person => person.Email == "other").ReadAsync());
+    }
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public async Task A_page_is_full_however_many_deleted_entities_precede_it()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
+        EntityClient entities = cluster.EntitiesOf(1);
+        await Parallel.ForAsync(0, 10_000, new ParallelOptions { MaxDegreeOfParallelism = 512 }, async (i, cancellation) =>
+        {
+            await entities.Get<Customer>($"m{i}").AskAsync(new Rename("Gone"), cancellation: cancellation);
+            await entities.Get<Customer>($"m{i}").AskAsync(new Leave(Erases: false), cancellation: cancellation);
+        });
+        await Task.WhenAll("axy".Select(id => entities.Get<Customer>($"{id}").AskAsync(new Rename("Anna"))));
+
+        Assert.Equal(["a", "x"], (await entities.States<CustomerState>().ListAsync(limit: 2)).Items.Keys);
+    }
+
+    [OrderedIndex(nameof(Email), IsUnique = true)]
+    public sealed class Whole
+    {
+        [Indexed]
+        public string Email { get; set; } = "";
+
+        public string Name { get; set; } = "";
+    }
+
+    [OrderedIndex(nameof(Email), IsUnique = true)]
+    [OrderedIndex(nameof(LastName))]
+    public sealed class Split
+    {
+        [Indexed]
+        public string Email { get; set; } = "";
+
+        public string LastName { get; set; } = "";
+
+        [MigrationStep(1)]
+        internal static void SplitName(JsonObject json)
+        {
+            json["lastName"] = ((string)json["name"]!).Split(' ')[1];
+            json.Remove("name");
+        }
+    }
+
+    private sealed class SeenIds : IEntityReadFilter
+    {
+        public SortedSet<string> Ids { get; } = new(StringComparer.Ordinal);
+
+        public ValueTask<bool> AllowsAsync(EntityRead read, CancellationToken cancellation)
+        {
+            Ids.Add(read.Id);
+            return new(true);
+        }
+    }
+}
