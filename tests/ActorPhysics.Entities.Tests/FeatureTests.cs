@@ -2,11 +2,13 @@ using System.Buffers;
 using System.Text;
 using System.Text.RegularExpressions;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -136,6 +138,13 @@ public sealed partial class FeatureTests
 
     [Fact]
     public void A_backup_has_every_row() => Assert.Equal(AllRowsOf(_shard.Machine), AllRowsOf(_shard.Restore(incarnation: 8).Machine));
+
+    [Fact]
+    public void The_machine_counts_as_built_in_so_its_digests_compare_across_builds()
+    {
+        Assert.Equal(0UL, StateContent.Of(_shard.Machine).Build);
+        Assert.Null(MachineLayout.Of(_shard.Machine));
+    }
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 

@@ -6,7 +6,7 @@ namespace ActorPhysics.Serialization;
 internal static class LibraryCalls
 {
     private static readonly string[] Namespaces = ["Microsoft.", "Akka.", "Newtonsoft.", "Google."];
-    private static readonly string[] OwnAssemblies = ["Core", "Protocol", "Serialization", "Wire", "Actors", "Simulation"];
+    private static readonly string[] OwnAssemblies = ["Core", "Protocol", "Serialization", "Wire", "Actors", "Entities.Machine", "Simulation"];
     private static readonly string[] Diagnostics = ["Microsoft.Extensions.Logging.", "Akka.Event.", "System.Diagnostics.", "System.Console", "Serilog.", "NLog.", "Prometheus."];
 
     private static readonly string[] Mutators =
