@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
@@ -37,6 +38,7 @@ public sealed partial class GlossaryTests
     {
         var types = typeof(InvariantNames).Assembly.GetExportedTypes()
             .Where(type => !type.IsNested && type.GetCustomAttribute<CompilerGeneratedAttribute>() is null)
+            .Where(type => !type.IsDefined(typeof(ExperimentalAttribute)))
             .Select(type => type.Name.Split('`')[0]);
 
         Assert.All(types, name => Assert.Matches($@"`{name}`", Glossary));
