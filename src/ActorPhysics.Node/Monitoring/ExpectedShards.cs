@@ -22,11 +22,14 @@ internal sealed class ExpectedShards(NodeCore node) : IExpectedShards
 
     public IEnumerable<NodeProblem> Problems =>
         _missing is { } missing ? missing.Where(shard => !TakesPartIn(shard.Group)).GroupBy(shard => shard.IsOnlyCopy, (isOnlyCopy, shards) => Describe([.. shards], isOnlyCopy))
-        : node is { Reporter: not null, Options.Node.TakesReplicas: true } && node.Loop.Now < _waitsUntil && (IsRestoring || HasNoData)
+        : node is { Reporter: not null, Options.Node.TakesReplicas: true } && IsWaiting && (IsRestoring || HasNoData)
             ? [new NodeProblem($"{node.Id} {Plight}, and has not heard from the config group which shards it should hold", BlocksReadiness: true)]
         : [];
 
     private bool IsRestoring => node.Options.Cluster.RestoreFrom is not null;
+
+    /// <summary>An import takes as long as its data is large.</summary>
+    private bool IsWaiting => node.Loop.Now < _waitsUntil || node.Importer.HasBegun;
 
     private bool HasNoData => !node.Replicas.All.Any(group => group is { IsResident: true, RetiredBecause: null }) && node.Registry.Causal.Count == 0;
 
@@ -52,7 +55,7 @@ internal sealed class ExpectedShards(NodeCore node) : IExpectedShards
     private NodeProblem Describe(ExpectedShard[] shards, bool isOnlyCopy)
     {
         string names = $"'{shards[0].Name}'{(shards.Length > 1 ? $" and {shards.Length - 1} more" : "")}";
-        return isOnlyCopy && !(IsRestoring && node.Loop.Now < _waitsUntil)
+        return isOnlyCopy && !(IsRestoring && IsWaiting)
             ? new NodeProblem($"{node.Id} does not run the only copy of {names}; if its disk is lost, restore a backup or delete the space", BlocksReadiness: false)
             : new NodeProblem($"{node.Id} has not joined {names} yet", BlocksReadiness: true);
     }

@@ -20,9 +20,13 @@ internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDi
     private UnrecoverableReplicaException? _refusal;
     private BackupManifest? _manifest;
     private Dictionary<GroupId, BackupGroup>? _groups;
+    private volatile bool _hasBegun;
 
     /// <summary>Whether this run has imported a replica and recorded that outside the node's storage.</summary>
     public bool HasImported { get; private set; }
+
+    /// <summary>Whether this run has begun to import a replica, so that the node's storage is new and not lost. Thread-safe.</summary>
+    public bool HasBegun => _hasBegun;
 
     private ConfigEpoch? Generation => RestoreFolder.GenerationOf(options.Cluster.Id);
 
@@ -162,6 +166,7 @@ internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDi
             }
             else if (_groups.TryGetValue(group.Id, out BackupGroup? source))
             {
+                _hasBegun = true;
                 using Stream state = folder.OpenState(source.Id);
                 ReplicaImport import = ImportOf(group, _manifest, folder);
                 if (import.Write(state, source.Incarnation, replay, storage.Journal, storage.Snapshots) is { } warning)
