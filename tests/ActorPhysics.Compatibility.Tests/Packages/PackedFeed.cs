@@ -21,8 +21,9 @@ public sealed class PackedFeed : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        IEnumerable<string> libraries = Directory.GetFiles(Path.Combine(Checkout, "src"), "PublicAPI.Shipped.txt", new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 })
-            .Select(baseline => Path.GetFileName(Path.GetDirectoryName(baseline)))
+        IEnumerable<string> libraries = Directory.GetDirectories(Path.Combine(Checkout, "src"))
+            .Select(Path.GetFileName)
+            .Except(["ActorPhysics.Analyzers", "ActorPhysics.Cli", "ActorPhysics.Templates"])
             .Select(name => $"src/{name}/{name}.csproj");
         string filter = Path.Combine(_folder.FullName, "libraries.slnf");
         await File.WriteAllTextAsync(filter, JsonSerializer.Serialize(new { solution = new { path = Path.Combine(Checkout, "ActorPhysics.sln"), projects = libraries } }));
