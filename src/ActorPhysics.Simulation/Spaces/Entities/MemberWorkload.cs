@@ -260,7 +260,28 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
         _missing = _judge.Missing().FirstOrDefault();
     }
 
+    /// <summary>A call whose outcome was unknown may still take effect, so a comparison counts only if the members stood still around it.</summary>
     private async Task CompareIndexAsync(EntityClient client)
+    {
+        (string, int)[] before;
+        string? difference;
+        do
+        {
+            before = Teams();
+            difference = await FindDifferenceAsync(client).ConfigureAwait(false);
+            await ReadAllAsync(client).ConfigureAwait(false);
+        }
+        while (!before.SequenceEqual(Teams()));
+
+        if (difference is not null)
+        {
+            _judge.Faults.Add((Symptom.WrongResult, difference));
+        }
+
+        (string, int)[] Teams() => [.. _judge.Members.Select(each => (each.Key, each.Value.Team))];
+    }
+
+    private async Task<string?> FindDifferenceAsync(EntityClient client)
     {
         for (int team = 0; team < 2; team++)
         {
@@ -271,10 +292,11 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
             if (count != expected.Length
                 || !found.Select(each => each.Id).Order(StringComparer.Ordinal).SequenceEqual(expected, StringComparer.Ordinal))
             {
-                _judge.Faults.Add(
-                    (Symptom.WrongResult, $"team {team} has {expected.Length} members, and its index counts {count} and shows {found.Count}"));
+                return $"team {team} has {expected.Length} members, and its index counts {count} and shows {found.Count}";
             }
         }
+
+        return null;
     }
 
     /// <summary>Looks through every byte that the shards' leaders hold.</summary>
