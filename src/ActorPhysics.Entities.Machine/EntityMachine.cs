@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -13,7 +14,7 @@ namespace ActorPhysics.Entities.Machine;
 
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
 internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = null)
-    : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
+    : ICopyingMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
         IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware
 {
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
@@ -22,9 +23,13 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     private long _formerRevisions;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.FeedPassVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.CopyVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
+
+    public int CopyVersion => EntityRequests.CopyVersion;
+
+    public RowTransit Transit => Tables.Transit;
 
     public long? SizeBytes => store.SizeBytes;
 
@@ -173,11 +178,31 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public IStateCapture Partition(KeyRange range, ShardingKind kind)
     {
-        IStateCapture keys = store.Partition(key => range.Contains(kind, EntityKeys.EntityOf(key)), from: [EntityKeys.FirstMovingTable]);
-        var part = new Part(Tables.EncodeClocks(), Tables.Catalog.ToByteArray(), keys);
-        Tables.Recount();
+        byte[] clocks = Tables.EncodeClocks();
+        byte[] catalog = Tables.Catalog.ToByteArray();
+        IStateCapture keys;
+        if (Transit.Moving is null)
+        {
+            keys = store.Partition(key => range.Contains(kind, EntityKeys.EntityOf(key)), from: [EntityKeys.FirstMovingTable]);
+            Tables.Recount();
+        }
+        else
+        {
+            keys = new StateStore().Capture();
+            ((RowCounts)Transit.Counts).ReplaceThoseOf(Tables);
+        }
+
         Tables.Save();
-        return part;
+        return new Part(clocks, catalog, keys);
+    }
+
+    /// <summary>The rows that the shard has handed out and still keeps, for reading. Its counts are not theirs.</summary>
+    public EntityMachine Departed()
+    {
+        HiddenRows staying = Transit.Moving! with { IsInverted = true };
+        var departed = new EntityMachine(store.Fork());
+        departed.Tables.Store.Hidden = staying;
+        return departed;
     }
 
     public void Absorb(Stream part)
@@ -191,7 +216,15 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         }
 
         store.Absorb(part);
-        Tables.Recount();
+        if (Transit.Moving is null)
+        {
+            Tables.Recount();
+        }
+        else
+        {
+            ((RowCounts)new Arrival(Transit).Finish()).AddTo(Tables);
+        }
+
         Tables.Save();
         DropTables();
     }

@@ -106,7 +106,11 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
 
     private static KeysReport? KeysOf(ReplicaActor replica) => replica.Ownership is not { } keys
         ? null
-        : new KeysReport(keys.Since, keys.Owned, keys.Outgoing?.Id ?? default, keys.Incoming?.Id ?? default, replica.DividesByKeys);
+        : new KeysReport(keys.Since, keys.Owned, keys.Outgoing?.Id ?? default, keys.Incoming?.Id ?? default, replica.DividesByKeys)
+        {
+            CopiesAhead = replica.Engine.State.Rows is not null,
+            IsInTransit = replica is { IsStopped: false, IsHalted: false } && replica.ReadState(static state => state.Rows is { IsInTransit: true }),
+        };
 
     private static long BacklogBytesOf(ReplicaActor replica)
     {

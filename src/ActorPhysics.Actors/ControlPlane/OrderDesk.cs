@@ -6,6 +6,7 @@ using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
 
 namespace ActorPhysics.Actors.ControlPlane;
 
@@ -94,6 +95,12 @@ public sealed class OrderDesk(
 
     private static Action<HostingAnswer> AnswerTo(IOrderAsker asker) => end => asker.Answer(end.Outcome, end.Detail);
 
+    private static bool TryReadPage(ReplicaActor giver, ReadParcelOperation read, out ReadOnlyMemory<byte> piece)
+    {
+        piece = giver.ReadState(state => state.Rows?.ReadPiece(read)?.ToByteArray());
+        return !piece.IsEmpty;
+    }
+
     private void Host(IOrderAsker asker, in ClientRequest request)
     {
         if (HostReplicaOperation.TryRead(request.Operation, out HostReplicaOperation order, out string? refusal))
@@ -131,15 +138,25 @@ public sealed class OrderDesk(
             return;
         }
 
+        if (fetch.CopiesAhead)
+        {
+            CourierEnd progress = courier.CopyAhead(group, fetch.Order, fetch.Sources);
+            asker.Answer(progress.Outcome, progress.Detail);
+            return;
+        }
+
         courier.Fetch(group, fetch.Order, fetch.Sources, end => asker.Answer(end.Outcome, end.Detail));
     }
 
     /// <summary>Any replica that has applied the giver's entry has the whole parcel; one that has not yet says so.</summary>
     private void ReadParcel(IOrderAsker asker, GroupId group, ReadParcelOperation read)
     {
+        read = read with { MaxBytes = Math.Min(read.MaxBytes, MostPieceBytes) };
         ReadOnlyMemory<byte> piece = default;
         bool isKept = find(group) is { IsStopped: false, IsStateBroken: false } giver
-            && giver.TryReadParcel(read.Handoff, read.OffsetBytes, Math.Min(read.MaxBytes, MostPieceBytes), out piece);
+            && (read.Page is null
+                ? giver.TryReadParcel(read.Handoff, read.OffsetBytes, read.MaxBytes, out piece)
+                : TryReadPage(giver, read, out piece));
         if (isKept)
         {
             asker.Answer(piece.Span);

@@ -9,6 +9,7 @@ using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
 using ActorPhysics.Wire.Transactions;
+using Google.Protobuf;
 
 namespace ActorPhysics.Actors.ControlPlane;
 
@@ -32,8 +33,9 @@ internal static class OrderWire
         TransferOrder transfer => (
             RequestKind.TransferLeadership, ProtoEncoding.ToArray<TransferOperation.Encoder, TransferOperation>(new TransferOperation(transfer.Target))),
         HandOutOrder handOut => (RequestKind.Command, Command(CommandKind.HandOut, HandoffCodec.Encode(HandOutOf(handOut)))),
-        FetchOrder fetch => (
-            RequestKind.FetchHandoff, ProtoEncoding.ToArray<FetchHandoffOperation.Encoder, FetchHandoffOperation>(new FetchHandoffOperation(TakeInOf(fetch), fetch.Sources))),
+        OfferOrder offer => (RequestKind.Command, Command(CommandKind.OfferRows, OfferOf(offer).ToByteArray())),
+        CopyOrder copy => (RequestKind.FetchHandoff, Fetch(copy.Fetch, copiesAhead: true)),
+        FetchOrder fetch => (RequestKind.FetchHandoff, Fetch(fetch, copiesAhead: false)),
         ReleaseOrder release => (RequestKind.Command, Command(CommandKind.Release, HandoffCodec.Encode(new Release(release.Handoff)))),
         CloseOrder => (RequestKind.Command, Command(CommandKind.Close, [])),
         _ => throw new Core.InvariantViolationException("ClosedOrders", $"no request carries {order.GetType().Name}"),
@@ -58,7 +60,7 @@ internal static class OrderWire
                 : new OrderOutcome(OrderEnd.Conflict, $"{closed?.Holder} is not over");
         }
 
-        if (end != OrderEnd.Done || order is not (HandOutOrder or ReleaseOrder))
+        if (end != OrderEnd.Done || order is not (OfferOrder or HandOutOrder or ReleaseOrder))
         {
             return new OrderOutcome(end, answer.Detail);
         }
@@ -91,13 +93,16 @@ internal static class OrderWire
         return new HandOut(handoff.Id, handoff.Space, order.Expected, handoff.Range, new HandoffParty(handoff.Taker, order.TakerIncarnation), handoff.Version);
     }
 
-    private static TakeIn TakeInOf(FetchOrder order)
+    private static Wire.Protos.OfferRows OfferOf(OfferOrder order) =>
+        new() { Order = HandoffMapping.ToMessage(HandOutOf(order.HandOut)), StepRows = order.StepRows };
+
+    private static byte[] Fetch(FetchOrder order, bool copiesAhead)
     {
         Handoff handoff = order.Handoff;
-        HandoffFreeze freeze = handoff.Freeze!;
-        return new TakeIn(
-            handoff.Id, handoff.Space, handoff.Range, new HandoffParty(handoff.Giver, order.GiverIncarnation), handoff.Version,
-            new ParcelSeal(freeze.LengthBytes, freeze.Checksum), OffsetBytes: 0);
+        ParcelSeal seal = handoff.Freeze is { } freeze ? new ParcelSeal(freeze.LengthBytes, freeze.Checksum) : default;
+        var giver = new HandoffParty(handoff.Giver, order.GiverIncarnation);
+        var terms = new TakeIn(handoff.Id, handoff.Space, handoff.Range, giver, handoff.Version, seal, OffsetBytes: 0);
+        return ProtoEncoding.ToArray<FetchHandoffOperation.Encoder, FetchHandoffOperation>(new(terms, order.Sources) { CopiesAhead = copiesAhead });
     }
 
     private static byte[] Command(CommandKind kind, byte[] payload)

@@ -29,6 +29,7 @@ public readonly record struct CourierEnd(ResponseOutcome Outcome, string Detail)
 public sealed class HandoffCourier
 {
     private readonly SortedDictionary<GroupId, ParcelRun> _runs = [];
+    private readonly Dictionary<(GroupId Taker, HandoffId Handoff), CopyRun> _copies = [];
     private readonly Queue<ParcelRun> _waiting = [];
     private readonly Func<GroupId, KeyOwnership?> _ownershipOf;
     private MonotonicTime _paidUntil;
@@ -80,6 +81,26 @@ public sealed class HandoffCourier
             _waiting.Enqueue(run);
         }
     }
+
+    /// <summary>Has the rows of a handoff copied while the giver still serves them, and says how far that has come.</summary>
+    internal CourierEnd CopyAhead(GroupId taker, TakeIn terms, ImmutableArray<NodeId> sources) => CopyOf(taker, terms, sources).Progress;
+
+    internal bool IsCopying(GroupId taker, HandoffId handoff) => _copies.ContainsKey((taker, handoff));
+
+    /// <summary>Starts the run, unless it is under way.</summary>
+    internal CopyRun CopyOf(GroupId taker, TakeIn terms, ImmutableArray<NodeId> sources)
+    {
+        if (!_copies.TryGetValue((taker, terms.Id), out CopyRun? run))
+        {
+            run = new CopyRun(this, taker, terms with { Seal = default });
+            _copies.Add((taker, terms.Id), run);
+        }
+
+        run.ReadFrom(sources);
+        return run;
+    }
+
+    internal void Ended(GroupId taker, CopyRun run) => _copies.Remove((taker, run.Handoff));
 
     /// <summary>How far the taker has come by its own state; null when it owns the keys already.</summary>
     internal long? ReceivedBytes(GroupId taker, TakeIn terms)

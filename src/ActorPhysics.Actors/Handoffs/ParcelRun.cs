@@ -12,17 +12,14 @@ namespace ActorPhysics.Actors.Handoffs;
 /// <summary>One parcel on its way, one piece at a time: reading it, offering it, pausing before the next or after a failure.</summary>
 internal sealed class ParcelRun(HandoffCourier courier, GroupId taker, TakeIn terms, ImmutableArray<NodeId> sources, Action<CourierEnd> ended) : ITimerTarget
 {
-    private const int MostFailuresInARow = 12;
     private const int MostBrokenSeals = 3;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
     private long _offset;
     private byte[] _piece = [];
     private int _source;
     private int _failures;
     private int _brokenSeals;
+    private bool _hasMissedRows;
 
     public GroupId Taker { get; } = taker;
 
@@ -43,7 +40,7 @@ internal sealed class ParcelRun(HandoffCourier courier, GroupId taker, TakeIn te
         else
         {
             _offset = received;
-            Read();
+            ReadAfterRows(areMissing: courier.IsCopying(Taker, Terms.Id));
         }
     }
 
@@ -59,12 +56,24 @@ internal sealed class ParcelRun(HandoffCourier courier, GroupId taker, TakeIn te
         }
     }
 
+    private void ReadAfterRows(bool areMissing)
+    {
+        if (areMissing)
+        {
+            courier.CopyOf(Taker, Terms, sources).Finish(Read);
+        }
+        else
+        {
+            Read();
+        }
+    }
+
     private void Read()
     {
         NodeId source = sources[_source % sources.Length];
         byte[] operation = ProtoEncoding.ToArray<ReadParcelOperation.Encoder, ReadParcelOperation>(
             new ReadParcelOperation(Terms.Id, _offset, courier.Bounds.PieceBytes));
-        courier.Requests.Ask(source, Terms.Giver.Group, RequestKind.ReadParcel, operation, Patience, answer => PieceCame(source, answer));
+        courier.Requests.Ask(source, Terms.Giver.Group, RequestKind.ReadParcel, operation, CourierRetries.Patience, answer => PieceCame(source, answer));
     }
 
     private void PieceCame(NodeId source, PeerAnswer answer)
@@ -85,7 +94,7 @@ internal sealed class ParcelRun(HandoffCourier courier, GroupId taker, TakeIn te
     {
         var command = new CommandView { Kind = CommandKind.TakeIn, Payload = HandoffCodec.Encode(Terms with { OffsetBytes = _offset }, _piece) };
         byte[] operation = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(command);
-        courier.Requests.Ask(courier.Self, Taker, RequestKind.Command, operation, Patience, Answered);
+        courier.Requests.Ask(courier.Self, Taker, RequestKind.Command, operation, CourierRetries.Patience, Answered);
     }
 
     private void Answered(PeerAnswer answer)
@@ -118,6 +127,14 @@ internal sealed class ParcelRun(HandoffCourier courier, GroupId taker, TakeIn te
             return;
         }
 
+        if (told.Refusal == HandoffRefusal.RowsMissing && !_hasMissedRows)
+        {
+            _hasMissedRows = true;
+            _offset = 0;
+            ReadAfterRows(areMissing: true);
+            return;
+        }
+
         bool beginsAnew = told.Refusal == HandoffRefusal.SealBroken && ++_brokenSeals < MostBrokenSeals;
         if (told.Refusal is not (HandoffRefusal.None or HandoffRefusal.NotNext) && !beginsAnew)
         {
@@ -133,15 +150,13 @@ internal sealed class ParcelRun(HandoffCourier courier, GroupId taker, TakeIn te
 
     private void Fail(string detail)
     {
-        _failures++;
-        if (_failures >= MostFailuresInARow)
+        if (CourierRetries.PauseAfter(++_failures) is not { } pause)
         {
             End(ResponseOutcome.Unavailable, detail);
             return;
         }
 
-        TimeSpan pause = ShortestPause * Math.Pow(2, _failures - 1);
-        courier.Loop.SetTimer(courier.Loop.Now + (pause < LongestPause ? pause : LongestPause), this, tag: 0);
+        courier.Loop.SetTimer(courier.Loop.Now + pause, this, tag: 0);
     }
 
     private void End(ResponseOutcome outcome, string detail) => courier.Ended(this, new CourierEnd(outcome, detail));

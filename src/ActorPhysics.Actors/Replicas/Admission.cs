@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Core.Coordinates;
@@ -144,6 +145,8 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         {
             return command.Kind == CommandKind.HandOut ? CheckHandOut()
                 : command.Kind == CommandKind.TakeIn ? CheckTakeIn(command)
+                : command.Kind == CommandKind.OfferRows ? CheckOffer()
+                : command.Kind == CommandKind.TakeRows ? CheckTakeRows(command)
                 : command.Kind == CommandKind.TrackWrites ? CheckTracking()
                 : command.Kind == CommandKind.ControlOutbox ? CheckOutboxControl()
                 : CommandValidation.HasPayloads(command.Kind) ? CheckVersion(command) ?? CheckQuota(command) ?? CheckBacklog(command)
@@ -186,7 +189,21 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         }
 
         using var parcel = new MemoryStream(piece.ToArray());
-        int needed = ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header.MachineVersion : 0;
+        return CheckArrival(ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header.MachineVersion : 0);
+    }
+
+    private Rejection? CheckOffer() => engine.State.Rows is not { } rows ? new Rejection("the group cannot copy its rows ahead of a handoff")
+        : engine.State.MachineVersion < rows.Version ? WaitFor(rows.Version)
+        : null;
+
+    /// <summary>A copy that would fill the disk can wait, as long as the giver still serves the keys.</summary>
+    private Rejection? CheckTakeRows(in CommandView command) =>
+        !CopyCommands.TryDecode(command.Payload, out _, out Wire.Protos.PagePiece? piece) ? new Rejection("the rows cannot be read")
+        : !piece.IsFrozen && ports.Capacity?.Reading.DiskShortage is { } shortage ? new Rejection(shortage, IsTemporary: true)
+        : CheckArrival(piece.MachineVersion);
+
+    private Rejection? CheckArrival(int needed)
+    {
         Member[] lacking = [.. MembersWithState.Where(member => VersionOn(member) is var version && version < needed && (version != 0 || engine.State.IsVersioned))];
         bool canDoWithout = lacking.All(IsOutOfReach) && IsQuorum([.. engine.Configurations.Newest.Members.Except(lacking).Select(member => member.Replica)]);
         return needed <= engine.State.MachineVersion || lacking.Length == 0 || canDoWithout ? null : WaitFor(needed);

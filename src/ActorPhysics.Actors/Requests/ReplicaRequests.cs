@@ -142,6 +142,7 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
     private static bool IsForNodes(in CommandView command) => command.Kind switch
     {
         CommandKind.HandOut or CommandKind.TakeIn or CommandKind.Release or CommandKind.Close or CommandKind.SettleOwed => true,
+        CommandKind.OfferRows or CommandKind.TakeRows => true,
         CommandKind.Outbox => !OutboxCodec.TryDecode(command.Payload, out OutboxOrder? order) || order.Ended.Length > 0,
         _ => false,
     };

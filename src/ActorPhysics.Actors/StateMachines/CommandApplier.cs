@@ -102,6 +102,9 @@ internal sealed class CommandApplier(StateContents state, CommandInspector inspe
             case CommandKind.HandOut or CommandKind.TakeIn or CommandKind.Release:
                 results.Add(_control.ObeyHandoff(context, command, results), place, repeated: false, start);
                 break;
+            case CommandKind.OfferRows or CommandKind.TakeRows:
+                results.Add(_control.CopyRows(context, command, results), place, repeated: false, start);
+                break;
             case CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish or CommandKind.Probe or CommandKind.Settle or CommandKind.Close or CommandKind.Conclude:
                 results.Add(CarryOut(context, command, results), place, repeated: false, start);
                 break;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Ownership;
@@ -55,6 +56,24 @@ internal sealed class ControlCommands(StateContents state)
         }
 
         results.Results.Write(answer is null ? "The order cannot be read."u8 : answer.Encode());
+        return answer is null ? CommandStatus.Refused : CommandStatus.Applied;
+    }
+
+    public CommandStatus CopyRows(in ApplyContext context, in CommandView command, AppliedBatch results)
+    {
+        byte[]? answer;
+        try
+        {
+            answer = command.Kind == CommandKind.OfferRows
+                ? CopyCommands.Offer(state, command.Payload, context.Coordinate)
+                : CopyCommands.Take(state, command.Payload, context.Coordinate.Group);
+        }
+        catch (Exception fault)
+        {
+            throw state.BrokenBy(fault, $"threw on the copy of rows {context.Coordinate}#{context.Ordinal}: ");
+        }
+
+        results.Results.Write(answer ?? "The order cannot be read, or this group copies no rows."u8);
         return answer is null ? CommandStatus.Refused : CommandStatus.Applied;
     }
 

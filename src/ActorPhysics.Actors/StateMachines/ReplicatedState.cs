@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.StateMachines.Results;
@@ -92,6 +93,9 @@ public sealed class ReplicatedState
     internal StateQueries Queries { get; }
 
     internal GroupQueues Queues { get; }
+
+    /// <inheritdoc cref="KeyDesk.Rows"/>
+    internal RowExchange? Rows => _contents.Keys?.Rows;
 
     /// <summary>Nothing is materialized: commands are passed and not carried out, there is nothing to be asked, and a capture has no body.</summary>
     public bool IsLogOnly { get; private init; }
@@ -349,6 +353,7 @@ public sealed class ReplicatedState
     internal void BeginIncarnation(ConfigEpoch generation, GroupIncarnation former)
     {
         BeginAnew(generation);
+        Rows?.BeginAnew(generation);
         (Machine as IRestoreAware)?.OnRestored(MachineVersion);
         if (Transactions is { Prepared.Count: > 0 })
         {

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Serialization;
 
@@ -47,6 +48,7 @@ public sealed class StateStore : IRevised
     private StateStore(StateStore origin)
     {
         _disk = origin._disk?.Freeze(out _lease);
+        Hidden = origin.Hidden;
         (_recent, Count, SizeBytes) = (origin.AllChanges().Fork(), origin.Count, origin.SizeBytes);
     }
 
@@ -58,6 +60,12 @@ public sealed class StateStore : IRevised
     internal long Revision { get; private set; }
 
     long IRevised.Revision => Revision;
+
+    /// <summary>Rows that lookups and scans pass over, also those of a fork. The sizes and a capture include them.</summary>
+    internal HiddenRows? Hidden { get; set; }
+
+    /// <summary>Hears of each change after it is made. A fork has none.</summary>
+    internal IRowObserver? Observer { get; set; }
 
     /// <summary>Reads what <see cref="Partition"/> or <see cref="Capture"/> wrote, and no further. <paramref name="each"/> gets every key with its value.</summary>
     /// <exception cref="InvalidDataException">The bytes are no such capture.</exception>
@@ -100,18 +108,20 @@ public sealed class StateStore : IRevised
     }
 
     /// <summary>The cursor is valid until the store changes, and no longer than the call into the machine.</summary>
-    public StoreCursor Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to = default) => new(this, AllChanges(), _disk, from, to);
+    public StoreCursor Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to = default) => new(this, AllChanges(), _disk, from, to, Hidden);
 
     /// <summary>An independent copy, in constant time. Changes to the copy stay in memory.</summary>
     public StateStore Fork() => new(this);
 
     /// <summary>What the machine's <c>Capture</c> returns.</summary>
-    public IStateCapture Capture() => new StoreCapture(Fork(), [], [], includes: null);
+    public IStateCapture Capture() => new StoreCapture(new StateStore(this) { Hidden = null }, [], [], includes: null);
 
     /// <summary>Replaces all entries with captured ones.</summary>
     /// <exception cref="InvalidDataException">The bytes are no captured store.</exception>
     public void Restore(Stream snapshot)
     {
+        Hidden = null;
+        Observer = null;
         DeleteRange(default, default);
         Absorb(snapshot);
     }
@@ -144,6 +154,7 @@ public sealed class StateStore : IRevised
         Count += former is null ? 1 : 0;
         SizeBytes += value.Length + (former is null ? key.Length : -former.Length);
         OnChanged(value.Length + (wasRecent ? -(former?.Length ?? 0) : key.Length + ChangeOverheadBytes));
+        Observer?.OnChanged(key, former, value);
         return former is null;
     }
 
@@ -164,11 +175,14 @@ public sealed class StateStore : IRevised
         {
             WriteAdded();
         }
+
+        Observer?.OnChanged(key, former: null, value.ToArray());
     }
 
     /// <summary>As <see cref="Delete"/>, for a key that the caller has just seen with a value of this length. It reads nothing from disk.</summary>
     internal void Remove(ReadOnlySpan<byte> key, int valueBytes)
     {
+        byte[]? former = Observer is null ? null : FindAny(key);
         if (_disk is null)
         {
             _recent.Remove(key);
@@ -182,6 +196,7 @@ public sealed class StateStore : IRevised
         Count--;
         SizeBytes -= key.Length + valueBytes;
         OnChanged(key.Length + ChangeOverheadBytes);
+        Observer?.OnChanged(key, former, value: null);
     }
 
     /// <summary>Removes the matching keys of a range, and returns a fork from before that.</summary>
@@ -214,7 +229,13 @@ public sealed class StateStore : IRevised
     /// <summary>Ends a fork before the garbage collector does.</summary>
     internal void Release() => _lease?.Dispose();
 
-    private byte[]? Find(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
+    /// <summary>As <see cref="Scan"/>, with the <see cref="Hidden"/> rows.</summary>
+    internal StoreCursor ScanAll(ReadOnlySpan<byte> from) => new(this, AllChanges(), _disk, from, to: default, hidden: null);
+
+    /// <summary>The value of a key, even of a <see cref="Hidden"/> one; null if there is none.</summary>
+    internal byte[]? FindAny(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
+
+    private byte[]? Find(ReadOnlySpan<byte> key) => FindAny(key) is { } value && Hidden?.Contains(key) != true ? value : null;
 
     private byte[]? FindOlder(ReadOnlySpan<byte> key) =>
         _added?.Find(key) ?? (_table is null ? _disk?.Get(key) : (_reads ??= new RecentReads()).Get(_table, key));

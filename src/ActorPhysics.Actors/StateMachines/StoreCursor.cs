@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Actors.Stores;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -12,6 +13,7 @@ public sealed class StoreCursor
     private readonly StateStore _store;
     private readonly long _revision;
     private readonly byte[] _to;
+    private readonly HiddenRows? _hidden;
     private readonly List<StoreEntry> _page = [];
 
     private CowTreeCursor<byte[]?> _recent;
@@ -26,9 +28,11 @@ public sealed class StoreCursor
     // The current entry is the recent one (below 0), the one from disk (above 0), or a recent one that hides it (0).
     private int _order;
 
-    internal StoreCursor(StateStore store, CowTree<byte[]?> recent, IStoreView? disk, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    internal StoreCursor(
+        StateStore store, CowTree<byte[]?> recent, IStoreView? disk, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, HiddenRows? hidden)
     {
-        (_store, _revision, _disk, _to) = (store, store.Revision, disk, to.ToArray());
+        (_store, _revision, _disk, _to) = (store, store.Revision, disk, hidden?.EndOfScan(to) ?? to.ToArray());
+        _hidden = hidden;
         _recent = recent.Scan(from);
         _nextPageKey = disk is null ? [] : from.ToArray();
     }
@@ -65,7 +69,7 @@ public sealed class StoreCursor
 
             _order = !hasStored ? -1 : !_hasRecent ? 1 : _recent.Key.SequenceCompareTo(_page[_place].Key);
         }
-        while (_order <= 0 && _recent.Value is null);
+        while ((_order <= 0 && _recent.Value is null) || _hidden?.Contains(Key) == true);
 
         return true;
     }

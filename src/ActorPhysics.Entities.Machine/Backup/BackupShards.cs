@@ -70,6 +70,6 @@ internal sealed class BackupShards(
         var machine = (EntityMachine)EntityMachine.Definition.Create();
         var parts = StateParts.OfNewGroup();
         ParcelFormat.Absorb(keys, machine, parts);
-        onMovingKeys(machine, parts.Outbox.State);
+        onMovingKeys(shard.Rows is { KeepsDeparted: true } ? ((EntityMachine)shard.Machine).Departed() : machine, parts.Outbox.State);
     }
 }

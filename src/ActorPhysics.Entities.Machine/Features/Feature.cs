@@ -36,6 +36,7 @@ internal abstract class Feature
         new TimersFeature(),
         new OwedWorkFeature(),
         new OutboxWorkFeature(),
+        new TransitFeature(),
     ];
 
     public abstract Table[] Tables { get; }
@@ -81,14 +82,38 @@ internal abstract class Feature
     {
     }
 
-    /// <summary>Keys are about to arrive from a shard with this catalog. <see cref="Recount"/> follows.</summary>
+    /// <summary>Keys are about to arrive from a shard with this catalog.</summary>
     public virtual void OnMerge(EntityTables tables, Catalog arriving)
     {
     }
 
-    /// <summary>Keys have arrived or left, in a split or a merge.</summary>
+    /// <summary>Adds a row of a counted table to the feature's counts, or takes it away. A split and a merge so learn what stays and arrives.</summary>
+    /// <param name="counts">May hold nothing but counts, so no other row can be read here.</param>
+    /// <param name="change">1 or -1.</param>
+    public virtual void Count(EntityTables counts, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int change)
+    {
+    }
+
+    public virtual void ClearCounts(EntityTables tables)
+    {
+    }
+
+    /// <summary>Adds what <see cref="Count"/> has counted of some of the shard's rows.</summary>
+    public virtual void AddCounts(EntityTables tables, EntityTables counts)
+    {
+    }
+
+    /// <summary>Counts all rows at once, after a parcel has brought or taken some, as it does in the logs of earlier versions.</summary>
     public virtual void Recount(EntityTables tables)
     {
+        ClearCounts(tables);
+        foreach (Table table in Tables.Where(table => table.IsCounted))
+        {
+            for (StoreCursor row = tables.Scan(table.Id); row.MoveNext();)
+            {
+                Count(tables, row.Key, row.Value, change: 1);
+            }
+        }
     }
 
     /// <summary>When the leader must log its time for <see cref="Step"/>, in Unix milliseconds.</summary>

@@ -22,7 +22,7 @@ internal sealed record Table(EntityTable Id)
 {
     /// <summary>
     /// True if each key names an entity, so that a split and a merge move the row with it. False for a table of the whole shard, which the feature
-    /// mends in <see cref="Feature.OnMerge"/> and <see cref="Feature.Recount"/>.
+    /// mends in <see cref="Feature.OnMerge"/> and <see cref="Feature.AddCounts"/>.
     /// </summary>
     public required bool MovesWithEntity { get; init; }
 
@@ -35,6 +35,9 @@ internal sealed record Table(EntityTable Id)
 
     /// <summary>Whether putting an entity back replaces the rows' data. Otherwise it stays as it is.</summary>
     public required bool IsPutBack { get; init; }
+
+    /// <summary>Whether <see cref="Feature.Count"/> hears of its rows.</summary>
+    public bool IsCounted { get; init; }
 
     /// <summary>By default the entity follows the table's byte.</summary>
     public EntityOffset EntityAt { get; init; } = static _ => 1;

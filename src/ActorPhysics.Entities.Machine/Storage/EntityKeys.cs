@@ -9,6 +9,7 @@ internal enum EntityTable : byte
     Clocks = (byte)'!',
     Catalog = (byte)'#',
     Queues = (byte)'$',
+    Transit = (byte)'%',
 
     // From here on, each key names an entity and moves with it.
     AwaitedAnswers = (byte)'a',

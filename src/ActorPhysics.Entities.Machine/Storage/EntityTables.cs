@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Machines;
@@ -18,11 +19,15 @@ internal sealed class EntityTables
     private ulong _lastTime;
     private bool _isCatalogChanged;
     private QueueCounts? _queues;
+    private RowTransit? _transit;
 
     /// <param name="origin">The tables of which the store is a fork; null if it is none.</param>
     public EntityTables(StateStore store, EntityTables? origin = null)
     {
         Store = store;
+
+        // It hides the rows of other shards, so it comes before any read. A fork has them hidden already.
+        _transit = origin is null ? new RowTransit(store, EntityLayout.Instance) : null;
         DueTimers = new TimedTable(store, EntityTable.DueTimers, origin?.DueTimers);
         Sweeps = new TimedTable(store, EntityTable.Sweeps, origin?.Sweeps);
         Feed = new TimedTable(store, EntityTable.Feed, origin?.Feed);
@@ -56,9 +61,11 @@ internal sealed class EntityTables
 
     public EntityRows Rows { get; }
 
+    public RowTransit Transit => _transit ??= new RowTransit(Store, EntityLayout.Instance);
+
     public QueueCounts Queues => _queues ??= new QueueCounts(this);
 
-    /// <summary>Changed only through <see cref="ChangeType"/> and <see cref="ChangeCatalog"/>.</summary>
+    /// <summary>Changed only through <see cref="ChangeType(ReadOnlySpan{byte})"/> and <see cref="ChangeCatalog"/>.</summary>
     public Catalog Catalog { get; }
 
     /// <summary>Invariant: at least every clock that any shard has shown while it owned one of this shard's keys.</summary>
@@ -174,6 +181,9 @@ internal sealed class EntityTables
 
         return type;
     }
+
+    /// <summary>This shard's row for a type of another catalog.</summary>
+    public TypeRow ChangeType(TypeRow other) => ChangeType(IndexRows.PrefixOf(other).Span);
 
     public EntityRow RowOf(ReadOnlySpan<byte> entity) => Rows.Read(entity);
 

@@ -144,9 +144,12 @@ public sealed record ConfigSettings
     /// <summary>Whether each space with <see cref="SpaceSetting.Splits"/> gets more shards as its data and the cluster grow.</summary>
     public bool AutoSplit { get; init; } = true;
 
-    /// <summary>A shard with more state than this splits by itself. One with more than twice as much is left to an operator.</summary>
+    /// <summary>
+    /// A shard with more state than this splits by itself. The default applies to entities on disk; while it is not changed, other shards split
+    /// above 32 MiB.
+    /// </summary>
     [Within("1 KiB", "1 TiB")]
-    public long SplitAboveBytes { get; init; } = 32 * 1024 * 1024;
+    public long SplitAboveBytes { get; init; } = SplitPolicy.DefaultCopyingBytes;
 
     /// <summary>A space splits by itself into no more shards than this.</summary>
     [Within("1", "65536")]
@@ -168,7 +171,8 @@ public sealed record ConfigSettings
         Splits = new SplitPolicy
         {
             Spaces = [.. spaces.Where(space => AutoSplit && space.Splits).Select(space => space.Name)],
-            SplitAbove = new ByteSize(SplitAboveBytes),
+            SplitAbove = new ByteSize(SplitAboveBytes == SplitPolicy.DefaultCopyingBytes ? SplitPolicy.DefaultBytes : SplitAboveBytes),
+            SplitCopyingAbove = new ByteSize(SplitAboveBytes),
             MostShards = SplitUpToShards,
         },
         Placement = new PlacementPolicy { RepairAfter = RepairAfter, MostMoves = MaxMoves, MostBytesUnderWay = new ByteSize(MaxMovingBytes), Leaders = Leaders },

@@ -75,6 +75,12 @@ public sealed record ChangeMembersOrder(GroupId Group, ConfigEpoch Expected, Mem
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TransferOrder(GroupId Group, NodeId Target) : NodeOrder(Group);
 
+/// <summary>Note which rows of the range change from now on. It is done when the group could hand the range out in one short step.</summary>
+internal sealed record OfferOrder(HandOutOrder HandOut, int StepRows) : NodeOrder(HandOut.Group);
+
+/// <summary>Copy the offered rows, and follow their changes. It is done when the copy has caught up.</summary>
+internal sealed record CopyOrder(FetchOrder Fetch, ConfigEpoch GiverEpoch) : NodeOrder(Fetch.Group);
+
 /// <summary>Hand the range out, if the group's ConfigEpoch is this one.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HandOutOrder(Handoff Handoff, ConfigEpoch Expected, GroupIncarnation TakerIncarnation) : NodeOrder(Handoff.Giver);

@@ -44,6 +44,9 @@ public sealed record ConfigPolicy
 
     internal SplitPolicy Splits { get; init; } = new();
 
+    /// <summary>How many rows a shard looks at in one step, while it counts, reads or deletes those that are copied ahead of a handoff.</summary>
+    internal int CopyStepRows { get; init; } = 1024;
+
     /// <summary>Whether the founders of a restored cluster still have the backup to start from.</summary>
     internal bool HasBackup { get; init; }
 }

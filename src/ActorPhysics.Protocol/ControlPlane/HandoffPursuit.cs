@@ -39,7 +39,11 @@ internal sealed class HandoffPursuit(ControlDesk desk)
                 // The giver goes on serving the keys until the taker can accept them.
                 break;
             case HandoffStage.Freezing:
-                Freeze(handoff);
+                if (CopyAhead(handoff))
+                {
+                    Freeze(handoff);
+                }
+
                 break;
             case HandoffStage.Carrying:
                 Carry(handoff);
@@ -66,6 +70,24 @@ internal sealed class HandoffPursuit(ControlDesk desk)
     private bool AwaitsFirstCommit(GroupRecord group) =>
         group.Configuration.Quorums.IsAssigned && desk.State.AssignmentOf(group.Group, group.Configuration.Incarnation).Floor == default;
 
+    /// <summary>Has the rows copied while the giver still serves them. Returns whether there is nothing to wait for before the freeze.</summary>
+    private bool CopyAhead(Handoff handoff)
+    {
+        if (desk.SightOf(handoff.Giver) is not { Report.Keys: { CopiesAhead: true } keys } giver || keys.Version >= handoff.Version)
+        {
+            return true;
+        }
+
+        return desk.Order(giver.Leader, new OfferOrder(HandOutOrderOf(handoff, giver), desk.Policy.CopyStepRows))
+            && desk.SightOf(handoff.Taker) is { } taker
+            && desk.Order(taker.Leader, new CopyOrder(FetchOrderOf(handoff), giver.Report.Configuration.Epoch));
+    }
+
+    private HandOutOrder HandOutOrderOf(Handoff handoff, GroupSight giver) =>
+        new(handoff, giver.Report.Configuration.Epoch, desk.State.Groups[handoff.Taker].Charter.Incarnation);
+
+    private FetchOrder FetchOrderOf(Handoff handoff) => new(handoff, desk.State.Groups[handoff.Giver].Charter.Incarnation, SourcesOf(handoff.Giver));
+
     /// <summary>Has the giver hand out, and notes what proves that it did.</summary>
     private void Freeze(Handoff handoff)
     {
@@ -74,8 +96,7 @@ internal sealed class HandoffPursuit(ControlDesk desk)
             return;
         }
 
-        GroupIncarnation taker = desk.State.Groups[handoff.Taker].Charter.Incarnation;
-        var order = new HandOutOrder(handoff, giver.Report.Configuration.Epoch, taker);
+        HandOutOrder order = HandOutOrderOf(handoff, giver);
         if (desk.Order(giver.Leader, order) && desk.Orders.Look(giver.Leader, order).Last?.Freeze is { } freeze)
         {
             desk.Propose(new NoteFrozen(handoff.Id, freeze), handoff.Id.Value, freeze.At.ConfigEpoch.Value);
@@ -101,8 +122,7 @@ internal sealed class HandoffPursuit(ControlDesk desk)
         }
     }
 
-    private bool Fetch(Handoff handoff, GroupSight taker) =>
-        desk.Order(taker.Leader, new FetchOrder(handoff, desk.State.Groups[handoff.Giver].Charter.Incarnation, SourcesOf(handoff.Giver)));
+    private bool Fetch(Handoff handoff, GroupSight taker) => desk.Order(taker.Leader, FetchOrderOf(handoff));
 
     /// <summary>Whether the giver began anew from a survivor that lacks the entry by which it handed out: it takes the keys for its own again.</summary>
     private bool HasForgotten(Handoff handoff) =>

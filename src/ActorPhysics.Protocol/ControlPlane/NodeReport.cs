@@ -81,4 +81,11 @@ public sealed record GroupReport(
 /// <param name="Outgoing">The handoff whose parcel it still keeps; none otherwise.</param>
 /// <param name="Incoming">The handoff whose parcel it is taking in; none otherwise.</param>
 /// <param name="Divides">Whether its machine can divide its state by keys.</param>
-public sealed record KeysReport(ShardMapVersion Version, KeyRange? Range, HandoffId Outgoing, HandoffId Incoming, bool Divides);
+public sealed record KeysReport(ShardMapVersion Version, KeyRange? Range, HandoffId Outgoing, HandoffId Incoming, bool Divides)
+{
+    /// <summary>Whether its rows can be copied while it serves them, so that a handoff's pause does not depend on its size.</summary>
+    internal bool CopiesAhead { get; init; }
+
+    /// <summary>Whether it takes part in such a copy, or still deletes what one has left. Its size includes those rows.</summary>
+    internal bool IsInTransit { get; init; }
+}

@@ -2,6 +2,7 @@ using System.Numerics;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Protocol.Placement;
 
 namespace ActorPhysics.Protocol.ControlPlane;
 
@@ -55,7 +56,7 @@ internal sealed class ShardSplitter(ControlDesk desk)
 
         foreach (SpaceRecord space in Spaces.Where(HasRoomToSplit))
         {
-            if (space.Map.Shards.All(shard => IsSound(shard, space.Description.Settings.Replicas)) && Choose(space.Map) is { } shard)
+            if (space.Map.Shards.All(shard => IsSound(shard, space.Description.Settings.Replicas)) && Choose(space) is { } shard)
             {
                 // With the point named, a proposal that commits late is refused, and does not split the shard once more.
                 var command = new SplitShard(space.Description.Name, shard.Id, HandoffRules.MiddleOf(shard.Range, space.Map.Kind));
@@ -69,12 +70,13 @@ internal sealed class ShardSplitter(ControlDesk desk)
     /// <summary>Names the first shard of each space that has outgrown automatic splits.</summary>
     public IEnumerable<ControlWait> Waits() =>
         from space in Spaces.Where(HasRoomToSplit)
-        from shard in space.Map.Shards.Where(shard => DataBytesOf(shard) > Policy.LargestBytes).Take(1)
+        where !WasMerged(space.Map)
+        from shard in space.Map.Shards.Where(shard => !CopiesAhead(shard) && DataBytesOf(shard) > Policy.LargestBytes).Take(1)
         select new ControlWait(
             WaitSubject.Space,
             space.Space.Value,
             $"the automatic split of {desk.State.Groups[shard.Group].Charter.Name}",
-            "it has over twice config.split-above-bytes, so a split would pause its nodes for long; run 'actorphysics split' at a quiet time");
+            $"it has over {Policy.LargestBytes} bytes, so a split would pause its nodes for long; run 'actorphysics split' at a quiet time");
 
     /// <summary>The ids of shards are used once, so a gap shows that an operator has merged some, and so has chosen their number.</summary>
     private static bool WasMerged(ShardMap map) => map.LastShard.Value > (ulong)map.Shards.Length;
@@ -90,23 +92,25 @@ internal sealed class ShardSplitter(ControlDesk desk)
         && desk.State.Spaces.GetValueOrDefault(last.Command.Space)?.Map.Version == last.Map;
 
     private bool HasRoomToSplit(SpaceRecord space) =>
-        space is { Stage: SpaceStage.Serving, Map.Kind: ShardingKind.Hash } && space.Map.Shards.Length < Policy.MostShards && !WasMerged(space.Map);
+        space is { Stage: SpaceStage.Serving, Map.Kind: ShardingKind.Hash } && space.Map.Shards.Length < Policy.MostShards;
 
     /// <summary>It has all its copies, and its leader has reported it as it is since its last handoff.</summary>
     private bool IsSound(Shard shard, int replicas) =>
-        desk.SightOf(shard.Group)?.Report is { IsCommitted: true, Keys: { Divides: true } keys } report
+        desk.SightOf(shard.Group)?.Report is { IsCommitted: true, Keys: { Divides: true, IsInTransit: false } keys } report
         && keys.Range == shard.Range
         && keys.Outgoing == default
         && report.Configuration.Stage == MembershipStage.Settled
         && report.Configuration.Members.Count(member => member.Role == MemberRole.Voter) >= replicas;
 
     /// <summary>The largest shard if it is too large, or else the widest if the nodes need more shards. Null if none is to be split.</summary>
-    private Shard? Choose(ShardMap map)
+    private Shard? Choose(SpaceRecord space)
     {
+        ShardMap map = space.Map;
+
         // One large key would otherwise have its shard halved again and again.
         UInt128 narrowest = 2 * (AllHashPoints / (uint)Policy.MostShards);
-        Shard[] candidates = [.. map.Shards.Where(shard => BytesOf(shard) <= Policy.LargestBytes && ShardChoice.WidthOf(shard.Range) >= narrowest)];
-        if (candidates.MaxBy(DataBytesOf) is { } largest && DataBytesOf(largest) > Policy.SplitAbove.Bytes)
+        Shard[] candidates = [.. map.Shards.Where(shard => MaySplit(shard, map) && ShardChoice.WidthOf(shard.Range) >= narrowest)];
+        if (candidates.Where(shard => DataBytesOf(shard) > LimitOf(shard, space).Bytes).MaxBy(DataBytesOf) is { } largest)
         {
             return largest;
         }
@@ -114,8 +118,16 @@ internal sealed class ShardSplitter(ControlDesk desk)
         // Halving gives shards of equal width only at a power of two.
         uint wanted = BitOperations.RoundUpToPowerOf2((uint)PresentNodes.Count(node => node.TakesReplicas));
         ShardId widest = ShardChoice.Widest(map);
-        return map.Shards.Length < wanted ? Array.Find(candidates, shard => shard.Id == widest) : null;
+        return map.Shards.Length < wanted && !WasMerged(map) ? Array.Find(candidates, shard => shard.Id == widest) : null;
     }
+
+    private bool MaySplit(Shard shard, ShardMap map) => CopiesAhead(shard) || (BytesOf(shard) <= Policy.LargestBytes && !WasMerged(map));
+
+    /// <summary>A state in memory is written whole for each snapshot, so it stays small even if it could split at any size.</summary>
+    private ByteSize LimitOf(Shard shard, SpaceRecord space) =>
+        CopiesAhead(shard) && space.Description.Settings.Storage == StateStorage.Disk && Policy.SplitCopyingAbove is { } limit ? limit : Policy.SplitAbove;
+
+    private bool CopiesAhead(Shard shard) => desk.SightOf(shard.Group)?.Report.Keys is { CopiesAhead: true };
 
     private long BytesOf(Shard shard) => desk.SightOf(shard.Group)?.Report.StateSize.Bytes ?? 0;
 

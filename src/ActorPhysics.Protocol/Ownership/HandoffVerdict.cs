@@ -43,6 +43,9 @@ public enum HandoffRefusal : byte
 
     /// <summary>Giver and taker are the same group, or the parcel is meant for another one.</summary>
     WrongGroup = 12,
+
+    /// <summary>The parcel's rows were to be copied ahead, and the taker lacks some. It must be sent again after them.</summary>
+    RowsMissing = 13,
 }
 
 /// <summary>What a group makes of an order. <c>default</c> lets it proceed.</summary>

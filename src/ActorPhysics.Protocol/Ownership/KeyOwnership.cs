@@ -169,6 +169,12 @@ public sealed record KeyOwnership
         return complaint ?? JudgePiece(order, IsPackedAnew(order) ? 0 : Incoming?.ReceivedBytes ?? 0, pieceBytes);
     }
 
+    /// <summary>Whether group <paramref name="self"/> may take rows ahead of the parcel, which has no seal yet.</summary>
+    internal HandoffVerdict JudgeRows(TakeIn order, GroupId self) =>
+        ComplaintAboutTerms(order.Id, order.Space, order.Giver.Group, self)
+        ?? ComplaintAboutStart(order with { Seal = Incoming?.Seal ?? new ParcelSeal(LengthBytes: 1, Checksum: 0) })
+        ?? HandoffVerdict.Proceed;
+
     /// <summary>The ownership after the piece; the order was judged to proceed. When the parcel is whole, <see cref="Absorbed"/> or <see cref="Restarted"/> follows.</summary>
     public KeyOwnership After(TakeIn order, int pieceBytes)
     {

@@ -280,6 +280,9 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
 
     private SimulatedGroup First => _groups.All.First();
 
+    /// <summary>Small steps make a copy of these small shards last long enough to meet faults.</summary>
+    private int CopyStepRows => 16 << (2 * (int)(Plan.World.Seed % 4));
+
     private NodeOptions SettingsOf(SimulatedNode node)
     {
         NodeOptions options = SimulatedSettings.Of(Plan.World, node.Node, Nodes.Take(Plan.Nodes).Append(node).Distinct().Select(each => each.Node));
@@ -287,7 +290,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         {
             Groups = [SimulatedSettings.Group(ConfigGroup, ConfigMachine.Name, ConfigMachine.Name, _configSeats)],
             Config = options.Config with { Group = ConfigGroup, ReportInterval = control.ReportInterval, AutoGrow = Plan.AutoGrow },
-            ConfigPolicy = control.Policy with { Spaces = [.. SpacesOfPolicy] },
+            ConfigPolicy = control.Policy with { Spaces = [.. SpacesOfPolicy], CopyStepRows = CopyStepRows },
             Handoffs = new HandoffSettings { PieceBytes = Plan.PieceBytes, MaxBytesPerSecond = control.CourierBytesPerSecond, MaxParcels = 2 },
             Transactions = Plan.Transactions is { } transactions ? new TransactionSettings { InDoubtAfter = transactions.InDoubtAfter } : options.Transactions,
         };

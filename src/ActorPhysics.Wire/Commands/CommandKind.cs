@@ -74,4 +74,10 @@ public enum CommandKind : uint
 
     /// <summary>What became of attempts at the work that a shard of entities owes: message Settlements of owed.proto. Only nodes send it.</summary>
     SettleOwed = 21,
+
+    /// <summary>The giver of a handoff begins to note which rows of the range change: message OfferRows of copy.proto.</summary>
+    OfferRows = 22,
+
+    /// <summary>The taker of a handoff receives rows ahead of the parcel: message TakeRows of copy.proto.</summary>
+    TakeRows = 23,
 }

@@ -77,7 +77,7 @@ public readonly ref struct CommandView
             EffectSalt = hasSalt ? salt : 0,
         };
         refusal = reader.Failed ? "The command is malformed."
-            : kind > (uint)CommandKind.SettleOwed ? $"Command kind {kind} is unknown."
+            : kind > (uint)CommandKind.TakeRows ? $"Command kind {kind} is unknown."
             : null;
         return refusal is null;
     }

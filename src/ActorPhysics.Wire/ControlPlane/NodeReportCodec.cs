@@ -127,7 +127,11 @@ public static class NodeReportCodec
                 message.Keys.Range is null ? null : range,
                 new HandoffId(message.Keys.Outgoing),
                 new HandoffId(message.Keys.Incoming),
-                message.Keys.Divides);
+                message.Keys.Divides)
+            {
+                CopiesAhead = message.Keys.CopiesAhead,
+                IsInTransit = message.Keys.InTransit,
+            };
         }
 
         int load = Math.Max(1, (int)message.Load);
@@ -146,5 +150,7 @@ public static class NodeReportCodec
         Outgoing = keys.Outgoing.Value,
         Incoming = keys.Incoming.Value,
         Divides = keys.Divides,
+        CopiesAhead = keys.CopiesAhead,
+        InTransit = keys.IsInTransit,
     };
 }

@@ -48,6 +48,9 @@ internal static class EntityRequests
     /// <summary>From this version on, erasures share a walk through the feed of changes, in bounded steps.</summary>
     public const int FeedPassVersion = 7;
 
+    /// <summary>From this version on, a split or a merge copies the rows while their shard still serves them.</summary>
+    public const int CopyVersion = 8;
+
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
     public const int MaxQuestions = 256;
 

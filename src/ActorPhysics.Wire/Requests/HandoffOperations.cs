@@ -17,6 +17,9 @@ public sealed record FetchHandoffOperation(TakeIn Order, ImmutableArray<NodeId> 
 {
     private const int MostSources = 256;
 
+    /// <summary>The giver still serves the range, and only its rows are to be copied.</summary>
+    internal bool CopiesAhead { get; init; }
+
     /// <summary>Reads the operation; false when it is malformed, or names no source.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out FetchHandoffOperation? fetch)
     {
@@ -24,7 +27,7 @@ public sealed record FetchHandoffOperation(TakeIn Order, ImmutableArray<NodeId> 
             && message.Order is not null
             && message.Sources.Count is > 0 and <= MostSources
             && HandoffMapping.FromMessage(message.Order) is { } order
-            ? new FetchHandoffOperation(order, [.. message.Sources.Select(source => new NodeId(source))])
+            ? new FetchHandoffOperation(order, [.. message.Sources.Select(source => new NodeId(source))]) { CopiesAhead = message.CopiesAhead }
             : null;
         return fetch is not null;
     }
@@ -44,6 +47,8 @@ public sealed record FetchHandoffOperation(TakeIn Order, ImmutableArray<NodeId> 
             {
                 sink.UInt64(2, source.Value);
             }
+
+            sink.UInt64(3, message.CopiesAhead ? 1UL : 0);
         }
     }
 }
@@ -52,11 +57,15 @@ public sealed record FetchHandoffOperation(TakeIn Order, ImmutableArray<NodeId> 
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReadParcelOperation(HandoffId Handoff, long OffsetBytes, int MaxBytes)
 {
+    /// <summary>Set if the piece is of a page of rows that are copied ahead.</summary>
+    internal Protos.ReadPage? Page { get; init; }
+
     /// <summary>Reads the operation; false when it is malformed.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ReadParcelOperation read)
     {
         ulong handoff = 0, offset = 0;
         uint most = 0;
+        ReadOnlySpan<byte> page = default;
         var reader = new ProtoReader(bytes);
         while (reader.Next(out int field))
         {
@@ -65,12 +74,15 @@ public readonly record struct ReadParcelOperation(HandoffId Handoff, long Offset
                 case 1: handoff = reader.UInt64(); break;
                 case 2: offset = reader.UInt64(); break;
                 case 3: most = reader.UInt32(); break;
+                case 4: page = reader.Bytes(); break;
                 default: reader.Skip(); break;
             }
         }
 
-        bool isWhole = !reader.Failed && handoff != 0 && offset <= long.MaxValue && most is > 0 and <= int.MaxValue;
-        read = isWhole ? new ReadParcelOperation(new HandoffId(handoff), (long)offset, (int)most) : default;
+        Protos.ReadPage? wanted = null;
+        bool isWhole = !reader.Failed && handoff != 0 && offset <= long.MaxValue && most is > 0 and <= int.MaxValue
+            && (page.IsEmpty || GeneratedMessages.TryParse(Protos.ReadPage.Parser, page, out wanted));
+        read = isWhole ? new ReadParcelOperation(new HandoffId(handoff), (long)offset, (int)most) { Page = wanted } : default;
         return isWhole;
     }
 
@@ -87,6 +99,7 @@ public readonly record struct ReadParcelOperation(HandoffId Handoff, long Offset
             sink.UInt64(1, message.Handoff.Value);
             sink.UInt64(2, (ulong)message.OffsetBytes);
             sink.UInt64(3, (ulong)message.MaxBytes);
+            sink.Bytes(4, message.Page?.ToByteArray());
         }
     }
 }

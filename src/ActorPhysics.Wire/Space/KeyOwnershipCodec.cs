@@ -50,6 +50,9 @@ public static class KeyScopeCodec
 public sealed record ParcelHeader(
     HandoffId Id, SpaceId Space, ShardingKind Kind, KeyRange Range, ShardMapVersion Version, HandoffParty Taker, Core.Coordinates.GroupId Giver, string Machine, int MachineVersion)
 {
+    /// <summary>How far the taker must have copied the rows ahead; null if they are in the parcel.</summary>
+    internal Protos.CopyPosition? Copied { get; init; }
+
     public byte[] Encode() => new Protos.ParcelHeader
     {
         Handoff = Id.Value,
@@ -61,6 +64,7 @@ public sealed record ParcelHeader(
         GiverGroup = Giver.Value,
         Machine = Machine,
         MachineVersion = (uint)MachineVersion,
+        Copied = Copied,
     }.ToByteArray();
 
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ParcelHeader? header)
@@ -71,6 +75,7 @@ public sealed record ParcelHeader(
             ? new ParcelHeader(
                 new HandoffId(message.Handoff), new SpaceId(message.Space), kind, range, new ShardMapVersion(message.Version),
                 HandoffMapping.FromMessage(message.Taker), new Core.Coordinates.GroupId(message.GiverGroup), message.Machine, (int)Math.Min(message.MachineVersion, int.MaxValue))
+            { Copied = message.Copied }
             : null;
         return header is not null;
     }

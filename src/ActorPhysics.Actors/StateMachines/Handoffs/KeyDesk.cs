@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
@@ -13,8 +14,8 @@ namespace ActorPhysics.Actors.StateMachines.Handoffs;
 
 /// <summary>
 /// The part of a replicated state that knows which keys the group owns: it turns away what belongs elsewhere, packs what is handed out and unpacks what comes
-/// in. All of it happens at a place of the log, on every replica alike. Handing out and taking in cost time in proportion to what moves (in a space sharded by
-/// hash, handing out walks all keys of the group), on the replica's loop.
+/// in. All of it happens at a place of the log, on every replica alike. Unless the <see cref="Rows"/> were copied ahead,
+/// handing out and taking in cost time in proportion to the state, on the replica's loop.
 /// </summary>
 internal sealed class KeyDesk
 {
@@ -38,7 +39,16 @@ internal sealed class KeyDesk
         StateDatabase? database = definition.DatabaseOf(machine);
         Outgoing = database is null ? new ParcelBytes() : new StoredParcel(database.Outgoing);
         Incoming = database is null ? new ParcelBytes() : new StoredParcel(database.Incoming);
+
+        // In an ordered space the hidden rows would lie together, and a scan would have to pass all of them.
+        if (machine is ICopyingMachine copying && definition.Version >= copying.CopyVersion && ownership.Kind == ShardingKind.Hash)
+        {
+            Rows = new RowExchange(copying, parts.Version);
+        }
     }
+
+    /// <summary>Null unless rows can be copied ahead of their parcel.</summary>
+    public RowExchange? Rows { get; }
 
     /// <summary>Empty unless something is outgoing.</summary>
     public IParcel Outgoing { get; }
@@ -173,6 +183,11 @@ internal sealed class KeyDesk
             return NotPartitioned();
         }
 
+        if (Rows?.ObstacleTo(order) is { } work)
+        {
+            return Refused(HandoffVerdict.Refused(HandoffRefusal.Busy, work));
+        }
+
         if (_parts.Transactions.Table is { } transactions && !transactions.TryFree(order.Range, Ownership.Kind, sessions.Time))
         {
             return Refused(HandoffVerdict.Refused(HandoffRefusal.Busy, $"a transaction that is not decided yet holds keys of {order.Range}"));
@@ -183,7 +198,10 @@ internal sealed class KeyDesk
         // The seal covers the header, and a replay by a later build must compute the same seal.
         int machineVersion = MachineTraits.Of(_machine).Versions is null ? _definition.Version : _parts.Version.Current;
         var header = new ParcelHeader(
-            order.Id, order.Space, Ownership.Kind, order.Range, order.Version, order.Taker, self, _definition.Name, machineVersion);
+            order.Id, order.Space, Ownership.Kind, order.Range, order.Version, order.Taker, self, _definition.Name, machineVersion)
+        {
+            Copied = Rows?.Freeze(order),
+        };
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         using IStateCapture part = _machine.Partition(order.Range, Ownership.Kind);
         using CapturedParts parts = _parts.Partition(order.Range, Ownership.Kind);
@@ -215,6 +233,11 @@ internal sealed class KeyDesk
             return NotPartitioned();
         }
 
+        if (Rows is { KeepsDeparted: true })
+        {
+            return Refused(HandoffVerdict.Refused(HandoffRefusal.Busy, $"{Ownership.Outgoing!.Id} is not released yet"));
+        }
+
         KeyOwnership next = Ownership.After(order, piece.Length);
         if (next.Incoming!.ReceivedBytes == piece.Length)
         {
@@ -238,6 +261,7 @@ internal sealed class KeyDesk
         {
             Ownership = Ownership.After(order);
             Outgoing.Clear();
+            Rows?.Release();
         }
 
         return Done(Ownership.FindGiven(order.Id)!.Value.Seal);
@@ -276,6 +300,12 @@ internal sealed class KeyDesk
                 incoming.Seal, ReceivedBytes: 0, IsOwned: false);
         }
 
+        if (Rows?.PrepareFor(IncomingHeader()!) == false)
+        {
+            DropIncoming();
+            return Refused(HandoffVerdict.Refused(HandoffRefusal.RowsMissing, $"the rows of {incoming.Id} have not all been copied"));
+        }
+
         using Stream parcel = Incoming.OpenRead();
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         scope.Unread = new UnreadMembers(_definition.Name, _definition.DroppedMembers);
@@ -299,17 +329,17 @@ internal sealed class KeyDesk
         {
             return ParcelFormat.Absorb(parcel, _machine!, _parts);
         }
-        catch (Exception fault) when (IncomingVersion() is var version && version > _definition.Version)
+        catch (Exception fault) when (IncomingHeader()?.MachineVersion is { } version && version > _definition.Version)
         {
             throw new Core.InvariantViolationException(
                 "EntryDecodable", $"the keys come from version {version} of state machine '{_definition.Name}', and this node has version {_definition.Version}: upgrade it ({fault.Message})");
         }
     }
 
-    private int IncomingVersion()
+    private ParcelHeader? IncomingHeader()
     {
         using Stream parcel = Incoming.OpenRead();
-        return ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header.MachineVersion : 0;
+        return ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header : null;
     }
 
     private void RequireNoLoss(string? loss)

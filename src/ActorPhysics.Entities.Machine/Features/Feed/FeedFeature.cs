@@ -12,8 +12,9 @@ internal sealed class FeedFeature : Feature
         Table.BesideState(EntityTable.Feed, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData) with
         {
             EntityAt = static _ => EntityKeys.TimedBytes + sizeof(ulong),
+            IsCounted = true,
         },
-        Table.BesideState(EntityTable.PastStates, afterDeletion: Remains.Data, afterErasure: Remains.Nothing),
+        Table.BesideState(EntityTable.PastStates, afterDeletion: Remains.Data, afterErasure: Remains.Nothing) with { IsCounted = true },
         Table.BesideState(EntityTable.ErasedInFeed, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing),
     ];
 
@@ -46,20 +47,15 @@ internal sealed class FeedFeature : Feature
 
         foreach (TypeRow type in arriving.Rows)
         {
-            TypeRow own = tables.ChangeType(IndexRows.PrefixOf(type).Span);
+            TypeRow own = tables.ChangeType(type);
             own.TrimmedThrough = Math.Max(own.TrimmedThrough, type.TrimmedThrough);
         }
     }
 
-    public override void Recount(EntityTables tables)
-    {
-        tables.FeedBytes = 0;
-        foreach (EntityTable table in (ReadOnlySpan<EntityTable>)[EntityTable.Feed, EntityTable.PastStates])
-        {
-            for (StoreCursor row = tables.Scan(table); row.MoveNext();)
-            {
-                tables.FeedBytes += ChangeFeed.CostOf(row.Key, row.Value);
-            }
-        }
-    }
+    public override void Count(EntityTables counts, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int change) =>
+        counts.FeedBytes += change * ChangeFeed.CostOf(key, value);
+
+    public override void ClearCounts(EntityTables tables) => tables.FeedBytes = 0;
+
+    public override void AddCounts(EntityTables tables, EntityTables counts) => tables.FeedBytes += counts.FeedBytes;
 }

@@ -11,7 +11,7 @@ internal sealed class IndexesFeature : Feature
 {
     public override Table[] Tables =>
     [
-        Derived(EntityTable.Indexes, static key => 1 + sizeof(ushort) + BinaryPrimitives.ReadUInt16BigEndian(key[1..])),
+        Derived(EntityTable.Indexes, static key => 1 + sizeof(ushort) + BinaryPrimitives.ReadUInt16BigEndian(key[1..])) with { IsCounted = true },
         Derived(EntityTable.OrderedIndexes, static key => key.Length - (BinaryPrimitives.ReadUInt16BigEndian(key[^2..]) + 1 + sizeof(ushort))),
     ];
 
@@ -46,7 +46,42 @@ internal sealed class IndexesFeature : Feature
     {
         foreach (TypeRow type in arriving.Rows)
         {
-            IndexRows.Merge(tables.ChangeType(IndexRows.PrefixOf(type).Span), type);
+            IndexRows.Merge(tables.ChangeType(type), type);
+        }
+    }
+
+    public override void Count(EntityTables counts, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int change) =>
+        StampRows.CountRow(counts, key, change);
+
+    public override void ClearCounts(EntityTables tables)
+    {
+        foreach (TypeRow type in tables.ChangeCatalog().Rows)
+        {
+            type.Stamps.Clear();
+        }
+    }
+
+    public override void AddCounts(EntityTables tables, EntityTables counts)
+    {
+        foreach (TypeRow type in counts.Catalog.Rows)
+        {
+            foreach (StampRow stamp in type.Stamps)
+            {
+                StampRows.Count(tables.ChangeType(type), stamp.Stamp.ToByteArray(), stamp.States);
+            }
+        }
+    }
+
+    /// <summary>It goes by the states, because earlier versions have stored the stamps in their order.</summary>
+    public override void Recount(EntityTables tables)
+    {
+        ClearCounts(tables);
+        for (StoreCursor row = tables.Scan(EntityTable.Entities); row.MoveNext();)
+        {
+            if (tables.Rows.ReadAt(row) is { Version: not 0 } entity)
+            {
+                StampRows.Recount(tables, EntityKeys.EntityOf(row.Key), entity.State.Span);
+            }
         }
     }
 

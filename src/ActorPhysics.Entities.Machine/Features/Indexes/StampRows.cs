@@ -56,6 +56,32 @@ internal static class StampRows
         }
     }
 
+    /// <summary>Counts a row of the table of indexes, if it belongs to this one.</summary>
+    public static void CountRow(EntityTables counts, ReadOnlySpan<byte> key, int change)
+    {
+        ReadOnlySpan<byte> entity = EntityKeys.EntityOf(key);
+        ReadOnlySpan<byte> nameAndValue = key[(1 + sizeof(ushort))..^entity.Length];
+        if (nameAndValue.StartsWith(Name) && nameAndValue[Name.Length] == 0)
+        {
+            Count(counts.ChangeType(entity), nameAndValue[(Name.Length + 1)..].ToArray(), change);
+        }
+    }
+
+    public static void Count(TypeRow type, byte[] stamp, long change)
+    {
+        if (type.Stamps.FirstOrDefault(each => each.Stamp.Span.SequenceEqual(stamp)) is not { } row)
+        {
+            row = new StampRow { Stamp = ByteString.CopyFrom(stamp) };
+            type.Stamps.Add(row);
+        }
+
+        row.States += change;
+        if (row.States == 0)
+        {
+            type.Stamps.Remove(row);
+        }
+    }
+
     /// <summary>Adds the states with the scan's outdated stamps to the page: all of them, or none if they are too many.</summary>
     public static void ReadOutdated(EntityTables tables, Scan scan, ScanPage page)
     {
@@ -87,19 +113,4 @@ internal static class StampRows
 
     private static bool IsIndexed(EntityTables tables, ReadOnlySpan<byte> entity, byte[] stamp) =>
         tables.Store.TryGet(EntityKeys.Index(Name, stamp, entity), out _);
-
-    private static void Count(TypeRow type, byte[] stamp, int change)
-    {
-        if (type.Stamps.FirstOrDefault(each => each.Stamp.Span.SequenceEqual(stamp)) is not { } row)
-        {
-            row = new StampRow { Stamp = ByteString.CopyFrom(stamp) };
-            type.Stamps.Add(row);
-        }
-
-        row.States += change;
-        if (row.States == 0)
-        {
-            type.Stamps.Remove(row);
-        }
-    }
 }

@@ -12,13 +12,13 @@ internal sealed class OwedWorkFeature : Feature
     public override Table[] Tables =>
     [
         Table.OfShard(EntityTable.Queues),
-        Staying(EntityTable.Lanes, Remains.Data),
-        Staying(EntityTable.Followers, Remains.Data),
+        Staying(EntityTable.Lanes, Remains.Data) with { IsCounted = true },
+        Staying(EntityTable.Followers, Remains.Data) with { IsCounted = true },
         Staying(EntityTable.Gathers, Remains.Data),
         Staying(EntityTable.NamedCalls, Remains.RowsWithoutData),
         Staying(EntityTable.Deadlines, Remains.RowsWithoutData).ByTime(),
         Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = static _ => OwedKeys.RankedBytes },
-        Staying(EntityTable.DeadLetters, Remains.Data) with { EntityAt = static _ => 1 + EffectIds.Bytes },
+        Staying(EntityTable.DeadLetters, Remains.Data) with { EntityAt = static _ => 1 + EffectIds.Bytes, IsCounted = true },
     ];
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
@@ -29,7 +29,31 @@ internal sealed class OwedWorkFeature : Feature
         }
     }
 
-    public override void Recount(EntityTables tables) => tables.Queues.Recount();
+    public override void Count(EntityTables counts, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int change)
+    {
+        if (key[0] == (byte)EntityTable.DeadLetters)
+        {
+            counts.Queues.Change(DeadRow.Parser.ParseFrom(value).Item.Queue).Dead += change;
+        }
+        else
+        {
+            counts.Queues.Count(key[0] == (byte)EntityTable.Lanes ? LaneRow.Parser.ParseFrom(value).Head : OwedItem.Parser.ParseFrom(value), change);
+        }
+    }
+
+    public override void ClearCounts(EntityTables tables) => tables.Queues.Clear();
+
+    public override void AddCounts(EntityTables tables, EntityTables counts)
+    {
+        tables.Queues.Add(counts.Queues);
+        tables.Queues.ResumeTurns();
+    }
+
+    public override void Recount(EntityTables tables)
+    {
+        base.Recount(tables);
+        tables.Queues.ResumeTurns();
+    }
 
     public override ulong NextDue(EntityTables tables) => tables.Deadlines.Earliest;
 

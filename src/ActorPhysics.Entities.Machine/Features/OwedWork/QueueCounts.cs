@@ -75,8 +75,7 @@ internal sealed class QueueCounts(EntityTables tables)
         }
     }
 
-    /// <summary>Counts again, after keys have arrived or left.</summary>
-    public void Recount()
+    public void Clear()
     {
         foreach (QueueRow queue in _queues.Rows)
         {
@@ -85,26 +84,35 @@ internal sealed class QueueCounts(EntityTables tables)
             queue.Dead = 0;
             queue.Ages.Clear();
         }
+    }
 
-        for (StoreCursor row = tables.Scan(EntityTable.Lanes); row.MoveNext();)
+    public void Add(QueueCounts other)
+    {
+        foreach (QueueRow added in other.Rows)
         {
-            LaneRow lane = LaneRow.Parser.ParseFrom(row.Value);
-            Count(lane.Head, 1);
-            if (lane.State == LaneState.Ready)
+            QueueRow queue = Change(added.Name);
+            queue.Pending += added.Pending;
+            queue.Dead += added.Dead;
+            AgeBucket[] ages = [.. queue.Ages.Concat(added.Ages.Clone()).OrderBy(bucket => bucket.From)];
+            queue.Ages.Clear();
+            Array.ForEach(ages, bucket => Append(queue.Ages, bucket));
+            while (queue.Ages.Count > MaxAgeBuckets)
             {
-                QueueRow queue = Change(lane.Head.Queue);
-                queue.Turn = Math.Min(queue.Turn, lane.Rank);
+                MergeClosest(queue.Ages);
             }
         }
+    }
 
-        for (StoreCursor row = tables.Scan(EntityTable.Followers); row.MoveNext();)
+    /// <summary>Lanes from another shard may have earlier turns than their queue has reached here.</summary>
+    public void ResumeTurns()
+    {
+        foreach (QueueRow queue in _queues.Rows.Where(queue => queue.Pending > 0))
         {
-            Count(OwedItem.Parser.ParseFrom(row.Value), 1);
-        }
-
-        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
-        {
-            Change(DeadRow.Parser.ParseFrom(row.Value).Item.Queue).Dead++;
+            StoreCursor ready = tables.Store.Scan(OwedKeys.IndexPrefix(queue.Name, LaneState.Ready), OwedKeys.IndexEnd(queue.Name, LaneState.Ready));
+            if (ready.MoveNext())
+            {
+                Change(queue.Name).Turn = Math.Min(queue.Turn, OwedKeys.RankOf(ready.Key));
+            }
         }
     }
 
@@ -131,6 +139,20 @@ internal sealed class QueueCounts(EntityTables tables)
         else
         {
             tables.Put(Key, _queues);
+        }
+    }
+
+    /// <summary>Buckets must not overlap, since an item that leaves finds its own by its time.</summary>
+    private static void Append(IList<AgeBucket> ages, AgeBucket bucket)
+    {
+        if (ages is [.., var last] && last.Through >= bucket.From)
+        {
+            last.Through = Math.Max(last.Through, bucket.Through);
+            last.Items += bucket.Items;
+        }
+        else
+        {
+            ages.Add(bucket);
         }
     }
 

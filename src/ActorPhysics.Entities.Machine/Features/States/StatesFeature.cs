@@ -18,6 +18,7 @@ internal sealed class StatesFeature : Feature
             AfterErasure = Remains.RowsWithoutData,
             IsExported = true,
             IsPutBack = true,
+            IsCounted = true,
         },
         new(EntityTable.Bases)
         {
@@ -43,22 +44,27 @@ internal sealed class StatesFeature : Feature
         }
     }
 
-    /// <summary>The stamps are counted here too, so that the states are read only once.</summary>
-    public override void Recount(EntityTables tables)
+    public override void Count(EntityTables counts, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int change)
+    {
+        if (EntityRow.Parser.ParseFrom(value).Version != 0)
+        {
+            counts.ChangeType(EntityKeys.EntityOf(key)).Entities += change;
+        }
+    }
+
+    public override void ClearCounts(EntityTables tables)
     {
         foreach (TypeRow type in tables.ChangeCatalog().Rows)
         {
             type.Entities = 0;
-            type.Stamps.Clear();
         }
+    }
 
-        for (StoreCursor row = tables.Scan(EntityTable.Entities); row.MoveNext();)
+    public override void AddCounts(EntityTables tables, EntityTables counts)
+    {
+        foreach (TypeRow type in counts.Catalog.Rows)
         {
-            if (tables.Rows.ReadAt(row) is { Version: not 0 } entity)
-            {
-                tables.ChangeType(EntityKeys.EntityOf(row.Key)).Entities++;
-                StampRows.Recount(tables, EntityKeys.EntityOf(row.Key), entity.State.Span);
-            }
+            tables.ChangeType(type).Entities += type.Entities;
         }
     }
 }

@@ -12,7 +12,7 @@ internal sealed class TimersFeature : Feature
 
     public override Table[] Tables =>
     [
-        Table.BesideState(EntityTable.Timers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing),
+        Table.BesideState(EntityTable.Timers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing) with { IsCounted = true },
         Table.BesideState(EntityTable.DueTimers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
     ];
 
@@ -44,19 +44,29 @@ internal sealed class TimersFeature : Feature
         }
     }
 
-    public override void Recount(EntityTables tables)
+    public override void Count(EntityTables counts, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int change)
+    {
+        TypeRow type = counts.ChangeType(EntityKeys.EntityOf(key));
+        type.Timers += change;
+        type.FiredTimers += TimerRow.Parser.ParseFrom(value).IsFired ? change : 0;
+    }
+
+    public override void ClearCounts(EntityTables tables)
     {
         foreach (TypeRow type in tables.ChangeCatalog().Rows)
         {
             type.Timers = 0;
             type.FiredTimers = 0;
         }
+    }
 
-        for (StoreCursor row = tables.Scan(EntityTable.Timers); row.MoveNext();)
+    public override void AddCounts(EntityTables tables, EntityTables counts)
+    {
+        foreach (TypeRow type in counts.Catalog.Rows)
         {
-            TypeRow type = tables.ChangeType(EntityKeys.EntityOf(row.Key));
-            type.Timers++;
-            type.FiredTimers += TimerRow.Parser.ParseFrom(row.Value).IsFired ? 1 : 0;
+            TypeRow own = tables.ChangeType(type);
+            own.Timers += type.Timers;
+            own.FiredTimers += type.FiredTimers;
         }
     }
 

@@ -1,0 +1,20 @@
+using ActorPhysics.Actors.StateMachines.Copying;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>What the engine must know of the store, to copy some entities' rows.</summary>
+internal sealed class EntityLayout : IRowLayout
+{
+    public static EntityLayout Instance { get; } = new();
+
+    public byte TransitTable => (byte)EntityTable.Transit;
+
+    public byte FirstMovingTable => EntityKeys.FirstMovingTable;
+
+    public ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> key) => EntityKeys.EntityOf(key);
+
+    public bool IsCounted(byte table) => RowCounts.Covers(table);
+
+    public IRowCounts OpenCounts(ByteString encoded) => new RowCounts(encoded);
+}
