@@ -167,6 +167,9 @@ internal sealed class PlacementDraft
         return ClusterView.Nowhere;
     }
 
+    /// <summary>The size of the group's replica on the node.</summary>
+    public long BytesOn(int group, int node) => BytesOf(group, RoleOn(group, node));
+
     private static long BytesOf(GroupPlacement group, MemberRole role) => role == MemberRole.Witness ? 0 : group.Size.Bytes;
 
     /// <summary>Whether there is a target, and no better one that is only busy at the moment. A repair takes what there is.</summary>
