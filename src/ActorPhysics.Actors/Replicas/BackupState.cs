@@ -1,10 +1,12 @@
 using System.Buffers.Binary;
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Commands;
@@ -50,6 +52,25 @@ internal static class BackupState
         section.Position = 0;
         start = start[..section.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)];
         return ReplicatedStateFormat.PeekMachine(IsReplay(start) ? start[HeaderBytes..] : start);
+    }
+
+    /// <summary>The state of a backup's config group. It is empty if there is none, or if a later release wrote it.</summary>
+    public static ConfigState ReadConfig(BackupSections backup)
+    {
+        if (backup.Manifest.Groups.FirstOrDefault(group => group.Machine == ConfigMachine.Name) is not { } config)
+        {
+            return ConfigState.Empty;
+        }
+
+        try
+        {
+            using Stream section = backup.Open(config.Id);
+            return ((ConfigMachine)Restore(ConfigMachine.Definition, section).Machine).State;
+        }
+        catch (InvalidDataException)
+        {
+            return ConfigState.Empty;
+        }
     }
 
     /// <param name="section">It must be able to seek.</param>

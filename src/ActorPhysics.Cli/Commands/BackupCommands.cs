@@ -42,7 +42,8 @@ internal static class BackupCommands
             {
                 if (parsed.GetValue(from) is { } archive)
                 {
-                    return BackupInput.Export(archive, parsed.GetValue(at), output, cancellation).Manifest.Summary;
+                    using var input = new BackupInput(archive, parsed.GetValue(at), cancellation);
+                    return input.Export(output).Manifest.Summary;
                 }
 
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
@@ -54,7 +55,7 @@ internal static class BackupCommands
                 await Console.Error.WriteLineAsync($"warning: there is no space '{space}' to skip").ConfigureAwait(false);
             }
 
-            return Report("saved", path, summary, folder: null, parsed.GetValue(json));
+            return Report("saved", new FileInfo(path).Length, summary, folder: null, parsed.GetValue(json));
         });
         return command;
     }
@@ -81,27 +82,26 @@ internal static class BackupCommands
                 ({ Length: > 0 } given, false) => given,
                 _ => throw new ArgumentException("give either --data with a folder, or --verify"),
             };
-            using var backup = BackupInput.Open(parsed.GetValue(file)!, parsed.GetValue(at), cancellation);
+            using var backup = new BackupInput(parsed.GetValue(file)!, parsed.GetValue(at), cancellation);
             if (folder is null)
             {
-                return Task.FromResult(Verify(backup.Path, parsed.GetValue(json)));
+                return Task.FromResult(Verify(backup, parsed.GetValue(json)));
             }
 
-            BackupSummary summary = BackupFile.Restore(backup.Path, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
-            return Task.FromResult(Report("restored", backup.Path, summary, folder, parsed.GetValue(json)));
+            BackupSummary summary = BackupFile.Restore(() => backup.Sections, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
+            return Task.FromResult(Report("restored", backup.SizeBytes, summary, folder, parsed.GetValue(json)));
         });
         return command;
     }
 
-    private static int Verify(string path, bool asJson)
+    private static int Verify(BackupInput backup, bool asJson)
     {
-        var contents = BackupContents.Read(path);
-        return Report("verified", path, contents.Summary, folder: null, asJson, contents);
+        var contents = BackupContents.Read(backup.Sections);
+        return Report("verified", backup.SizeBytes, contents.Summary, folder: null, asJson, contents);
     }
 
-    private static int Report(string verb, string path, BackupSummary summary, string? folder, bool asJson, BackupContents? contents = null)
+    private static int Report(string verb, long bytes, BackupSummary summary, string? folder, bool asJson, BackupContents? contents = null)
     {
-        long bytes = new FileInfo(path).Length;
         string takenAt = summary.TakenAt.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
         string? settings = folder is null ? null : BackupFile.SettingsIn(folder);
         bool isHeld = folder is not null && RestoreFolder.In(folder).IsHeld;

@@ -4,54 +4,52 @@ using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;
 
-/// <summary>The backup file that a command reads: the one that the user named, or a temporary one with an archive's state at some time.</summary>
-internal sealed class BackupInput : IDisposable
+/// <summary>The backup that a command reads: a file, or an archive's state at some time.</summary>
+/// <param name="time">Null if the user gave none.</param>
+internal sealed class BackupInput(string address, string? time, CancellationToken cancellation) : IDisposable
 {
-    private readonly DirectoryInfo? _scratch;
+    private IArchiveStore? _store;
+    private GroupSpool? _spool;
 
-    private BackupInput(string path, DirectoryInfo? scratch)
-    {
-        Path = path;
-        _scratch = scratch;
-    }
+    /// <summary>The first use checks the whole backup.</summary>
+    public BackupSections Sections => field ??= ArchiveReader.IsArchive(address) ? OpenArchive()
+        : time is null ? BackupSections.OfFile(address)
+        : throw new ArgumentException($"--at needs an archive of continuous backup, and '{address}' is none.");
 
-    public string Path { get; }
+    public long SizeBytes => ArchiveReader.IsArchive(address) ? Sections.Manifest.Groups.Sum(Sections.SizeOf) : new FileInfo(address).Length;
 
     public static Option<string?> TimeOption(params string[] aliases) => new("--at", aliases)
     {
         Description = $"With an archive: the time with its zone, such as 2027-01-31T14:05:00Z. The default is '{ArchiveTime.Latest}'.",
     };
 
-    /// <param name="time">Null if the user gave none.</param>
-    public static BackupInput Open(string address, string? time, CancellationToken cancellation)
+    /// <summary>Writes the archive's state as a backup file.</summary>
+    public RestoreChoice Export(Stream output)
     {
-        if (!ArchiveReader.IsArchive(address))
-        {
-            return time is null ? new BackupInput(address, scratch: null)
-                : throw new ArgumentException($"--at needs an archive of continuous backup, and '{address}' is none.");
-        }
-
-        DirectoryInfo scratch = Directory.CreateTempSubdirectory("actorphysics-");
-        var input = new BackupInput(System.IO.Path.Combine(scratch.FullName, "archive.backup"), scratch);
-        try
-        {
-            using FileStream file = BackupFile.Create(input.Path);
-            Export(address, time, file, cancellation);
-            return input;
-        }
-        catch
-        {
-            input.Dispose();
-            throw;
-        }
+        (ArchiveReader reader, RestoreChoice choice, GroupSpool spool) = Choose();
+        reader.Export(choice, spool, output);
+        return choice;
     }
 
-    /// <summary>Writes an archive's state at a time as a backup, and says on the error stream which point that is.</summary>
-    public static RestoreChoice Export(string address, string? time, Stream output, CancellationToken cancellation)
+    public void Dispose()
+    {
+        _spool?.Dispose();
+        _store?.Dispose();
+    }
+
+    private BackupSections OpenArchive()
+    {
+        (ArchiveReader reader, RestoreChoice choice, GroupSpool spool) = Choose();
+        reader.Fetch(choice, spool).Run();
+        return new BackupSections(_store!.Location, choice.Manifest, spool.OpenRead);
+    }
+
+    /// <summary>Finds the restore point, and says on the error stream which it is.</summary>
+    private (ArchiveReader Reader, RestoreChoice Choice, GroupSpool Spool) Choose()
     {
         Core.Time.LogTime? asked = ArchiveTime.Parse(time ?? ArchiveTime.Latest);
-        using IArchiveStore store = ArchiveStores.Open(address);
-        var reader = new ArchiveReader(new ArchiveObjects(store, cancellation) { ReadRetries = ArchiveObjects.PatientRetries });
+        _store = ArchiveStores.Open(address);
+        var reader = new ArchiveReader(new ArchiveObjects(_store, cancellation) { ReadRetries = ArchiveObjects.PatientRetries });
         RestoreChoice choice = reader.Find(asked);
         Console.Error.WriteLine($"reading the restore point of {ArchiveTime.Text(choice.Manifest.TakenAt)}");
         foreach (string warning in choice.Warnings)
@@ -59,10 +57,7 @@ internal sealed class BackupInput : IDisposable
             Console.Error.WriteLine($"warning: {warning}");
         }
 
-        using var spool = GroupSpool.In(folder: null);
-        reader.Export(choice, spool, output);
-        return choice;
+        _spool = GroupSpool.In(folder: null);
+        return (reader, choice, _spool);
     }
-
-    public void Dispose() => _scratch?.Delete(recursive: true);
 }

@@ -72,7 +72,7 @@ internal static class EntitiesCommand
             using BackupInput? backup = past.Open(parsed, cancellation);
             if (backup is not null)
             {
-                return PastStates.Print(backup.Path, key, parsed.GetValue(json));
+                return PastStates.Print(backup.Sections, key, parsed.GetValue(json));
             }
 
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
@@ -108,7 +108,7 @@ internal static class EntitiesCommand
             using BackupInput? backup = past.Open(parsed, cancellation);
             if (backup is not null)
             {
-                export.ReadBackup(backup.Path);
+                export.ReadBackup(backup.Sections);
                 return export.Count > 0 ? ExitCodes.Done : ExitCodes.Failed;
             }
 

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -29,9 +30,9 @@ internal sealed class EntityExport(ByteString prefix)
         Summarize();
     }
 
-    public void ReadBackup(string path)
+    public void ReadBackup(BackupSections backup)
     {
-        foreach (ByteString key in BackupStates.Read(path, prefix, Print))
+        foreach (ByteString key in BackupStates.Read(backup, prefix, Print))
         {
             PastStates.WarnOfUnsettled(key);
         }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using ActorPhysics.Cli.Commands;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -19,10 +20,10 @@ internal sealed class PastStates
 
     /// <summary>Prints the state of one entity.</summary>
     /// <returns>The exit code.</returns>
-    public static int Print(string backup, ByteString key, bool asLine)
+    public static int Print(BackupSections backup, ByteString key, bool asLine)
     {
         EntityRow? found = null;
-        if (BackupStates.Read(backup, key, row => found = row.Key == key ? row : found).Contains(key))
+        if (BackupStates.Read(backup, key, row => found = row, isWholeKey: true).Contains(key))
         {
             WarnOfUnsettled(key);
         }
@@ -45,6 +46,6 @@ internal sealed class PastStates
     {
         (null, null) => null,
         (null, _) => throw new ArgumentException("--at needs --backup with the address of the archive"),
-        var (address, time) => BackupInput.Open(address, time, cancellation),
+        var (address, time) => new BackupInput(address, time, cancellation),
     };
 }

@@ -25,8 +25,8 @@ public sealed class BackupClient(ActorPhysicsClient client)
     /// <summary>The spaces to leave out. They need no leaders, and need not exist.</summary>
     public IReadOnlyCollection<string> SkippedSpaces { get; init; } = [];
 
-    /// <summary>The base of an archive must not silence the alert about a nightly backup that fails.</summary>
-    internal bool IsArchiveBase { get; init; }
+    /// <summary>Set for the base of an archive, which must not silence the alert about a nightly backup that fails.</summary>
+    internal IBaseEncoder? ArchiveBase { get; init; }
 
     /// <summary>Writes a backup. It looks for a cut for <see cref="ClientOptions.RequestTimeout"/>; the copying has no time limit.</summary>
     /// <param name="output">If it can seek, the backup starts again when a node is lost or a shard moves half way.</param>
@@ -75,25 +75,42 @@ public sealed class BackupClient(ActorPhysicsClient client)
         }
     }
 
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadStateAsync(ClusterCut cut, BackupGroup group)
+    {
+        for (long offset = 0; await cut.ReadAsync(group.Id, offset).ConfigureAwait(false) is { IsEmpty: false } chunk; offset += chunk.Length)
+        {
+            yield return chunk;
+        }
+    }
+
     private async Task CopyAsync(
         ClusterCut cut, BackupManifest manifest, Stream output, IProgress<BackupProgress>? progress, CancellationToken cancellation)
     {
         await using ConfiguredAsyncDisposable keepAlive = cut.KeepAlive().ConfigureAwait(false);
         using var writer = new BackupWriter(output, cancellation);
-        await writer.BeginAsync(manifest).ConfigureAwait(false);
-        long offset = 0;
-        for (int done = 0; done < manifest.Groups.Length;)
+        await writer.BeginAsync(manifest, ArchiveBase?.Version ?? BackupWriter.Version).ConfigureAwait(false);
+        foreach ((int done, BackupGroup group) in manifest.Groups.Index())
         {
-            ReadOnlyMemory<byte> chunk = await cut.ReadAsync(manifest.Groups[done].Id, offset).ConfigureAwait(false);
-            await writer.WriteChunkAsync(chunk).ConfigureAwait(false);
-            (done, offset) = chunk.IsEmpty ? (done + 1, 0) : (done, offset + chunk.Length);
-            progress?.Report(new BackupProgress(done, manifest.Groups.Length, writer.WrittenBytes));
+            if (ArchiveBase is not null)
+            {
+                await ArchiveBase.WriteAsync(group, ReadStateAsync(cut, group), writer).ConfigureAwait(false);
+                continue;
+            }
+
+            await foreach (ReadOnlyMemory<byte> chunk in ReadStateAsync(cut, group).ConfigureAwait(false))
+            {
+                await writer.WriteChunkAsync(chunk).ConfigureAwait(false);
+                progress?.Report(new BackupProgress(done, manifest.Groups.Length, writer.WrittenBytes));
+            }
+
+            await writer.WriteChunkAsync(default).ConfigureAwait(false);
+            progress?.Report(new BackupProgress(done + 1, manifest.Groups.Length, writer.WrittenBytes));
         }
 
         await writer.CompleteAsync().ConfigureAwait(false);
 
         // A copy of one space must not silence the alert about a nightly backup that fails.
-        if (!IsArchiveBase && (cut.Spaces.Only.IsEmpty || manifest.SkippedSpaces.IsEmpty))
+        if (ArchiveBase is null && (cut.Spaces.Only.IsEmpty || manifest.SkippedSpaces.IsEmpty))
         {
             await cut.ReportCompletedAsync().ConfigureAwait(false);
         }

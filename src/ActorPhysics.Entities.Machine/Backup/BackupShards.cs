@@ -2,10 +2,14 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Machine;
 
@@ -15,36 +19,63 @@ namespace ActorPhysics.Entities.Machine;
 internal sealed class BackupShards(
     Action<EntityRequest> onUndecided, Action<EntityMachine, OutboxState> onShard, Action<EntityMachine, OutboxState> onMovingKeys)
 {
-    private bool _hasShards;
+    private const long MaxBytesInMemory = 64 * 1024 * 1024;
 
+    /// <param name="onlyKey">If it is given, the shards that cannot have this entity are left out.</param>
     /// <exception cref="ArgumentException">The backup holds no entities.</exception>
-    public void Read(string path)
+    public void Read(BackupSections backup, ByteString? onlyKey = null)
     {
-        // Damage must not pass for an unreadable state.
-        BackupReader.ReadAll(path, static (_, reader) => reader.CopySection(Stream.Null));
-        BackupReader.ReadAll(path, (_, reader) => ReadGroup(reader));
-        if (!_hasShards)
+        GroupId[]? wanted = onlyKey is null ? null : ShardsOf(onlyKey, BackupState.ReadConfig(backup));
+        bool hasShards = false;
+        foreach (BackupGroup group in backup.Manifest.Groups.Where(group => wanted?.Contains(group.Id) != false))
         {
-            throw new ArgumentException($"The backup '{path}' does not hold the space '{EntityRequests.Name}'.", nameof(path));
+            using Stream section = backup.Open(group.Id);
+
+            // The manifest does not name the machines of shards.
+            if (BackupState.PeekMachine(section) == EntityRequests.Name)
+            {
+                hasShards = true;
+                Load(section);
+            }
+        }
+
+        if (!hasShards)
+        {
+            throw new ArgumentException($"The backup '{backup.Name}' does not hold the space '{EntityRequests.Name}'.");
         }
     }
+
+    /// <summary>The key's owner, and the other party of that shard's split or merge. Null if the owner is not known.</summary>
+    private static GroupId[]? ShardsOf(ByteString key, ConfigState config) =>
+        config.Spaces.GetValueOrDefault(EntityRequests.Name)?.Map.Find(key.Span).Group is not { } owner ? null
+        : config.HandoffOf(owner) is { } handoff ? [handoff.Giver, handoff.Taker]
+        : [owner];
 
     private static FileStream CreateScratch() =>
         new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 * 1024, FileOptions.DeleteOnClose);
 
-    private void ReadGroup(BackupReader reader)
+    private void Load(Stream section)
     {
-        using FileStream section = CreateScratch();
-        reader.CopySection(section);
-
-        // The manifest does not name the machines of shards.
-        if (BackupState.PeekMachine(section) != EntityRequests.Name)
+        if (section.Length <= MaxBytesInMemory || NodeStore.Obstacle is not null)
         {
+            Read(BackupState.Restore(EntityMachine.Definition, section));
             return;
         }
 
-        _hasShards = true;
-        ReplicatedState shard = BackupState.Restore(EntityMachine.Definition, section);
+        DirectoryInfo scratch = Directory.CreateTempSubdirectory("actorphysics-");
+        try
+        {
+            using var store = new NodeStore(scratch.FullName, memoryBytes: 4 * MaxBytesInMemory, StorePorts.Local);
+            Read(BackupState.Restore(EntityMachine.Definition.OnDisk(store), section));
+        }
+        finally
+        {
+            scratch.Delete(recursive: true);
+        }
+    }
+
+    private void Read(ReplicatedState shard)
+    {
         onShard((EntityMachine)shard.Machine, shard.Outbox);
         ReadMovingKeys(shard);
         foreach (ReadOnlyMemory<byte> command in shard.Transactions?.Prepared.SelectMany(part => part.Commands) ?? [])

@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -19,7 +20,7 @@ internal sealed class BackupInspection(EntityTypes types)
 
     public void Read(string path)
     {
-        new BackupShards(CheckUndecided, CheckStore, CheckStore).Read(path);
+        new BackupShards(CheckUndecided, CheckStore, CheckStore).Read(BackupSections.OfFile(path));
         Unreadable.Sort((one, other) => string.CompareOrdinal(one.ToString(), other.ToString()));
     }
 

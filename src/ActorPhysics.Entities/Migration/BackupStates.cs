@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -9,9 +10,10 @@ namespace ActorPhysics.Entities.Migration;
 internal static class BackupStates
 {
     /// <summary>Passes on each entity whose key begins with the prefix, once.</summary>
+    /// <param name="isWholeKey">Whether only the entity of exactly that key is wanted.</param>
     /// <returns>The keys of those that a transaction, split or merge was changing, so that a restore might give them another state.</returns>
     /// <exception cref="ArgumentException">The backup holds no entities.</exception>
-    public static IReadOnlyCollection<ByteString> Read(string path, ByteString prefix, Action<EntityRow> onRow)
+    public static IReadOnlyCollection<ByteString> Read(BackupSections backup, ByteString prefix, Action<EntityRow> onRow, bool isWholeKey = false)
     {
         HashSet<ByteString> seen = [];
         HashSet<ByteString> unsettled = [];
@@ -32,7 +34,10 @@ internal static class BackupStates
             }
         }
 
-        new BackupShards(NoteUndecided, (shard, _) => ReadRows(shard, prefix, Pass), (keys, _) => ReadRows(keys, prefix, moving.Add)).Read(path);
+        byte[] first = EntityKeys.Row(prefix.Span);
+        byte[] end = isWholeKey ? [.. first, 0] : EntityKeys.After(first);
+        new BackupShards(NoteUndecided, (shard, _) => ReadRows(shard, first, end, Pass), (keys, _) => ReadRows(keys, first, end, moving.Add))
+            .Read(backup, onlyKey: isWholeKey ? prefix : null);
         foreach (EntityRow row in moving.Where(row => !seen.Contains(row.Key)))
         {
             unsettled.Add(row.Key);
@@ -42,10 +47,9 @@ internal static class BackupStates
         return unsettled;
     }
 
-    private static void ReadRows(EntityMachine machine, ByteString prefix, Action<EntityRow> onRow)
+    private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, Action<EntityRow> onRow)
     {
-        byte[] first = EntityKeys.Row(prefix.Span);
-        for (StoreCursor cursor = machine.Tables.Store.Scan(first, EntityKeys.After(first)); cursor.MoveNext();)
+        for (StoreCursor cursor = machine.Tables.Store.Scan(first, end); cursor.MoveNext();)
         {
             if (machine.Tables.Rows.ReadAt(cursor) is { Version: not 0 } row)
             {

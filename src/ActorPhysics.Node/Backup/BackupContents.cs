@@ -16,31 +16,14 @@ internal sealed record BackupItem(string Kind, string Name, MachineName Machine,
 /// <summary>Lists what a backup holds. The manifest names only configured groups; the names of spaces are in the config group's state.</summary>
 internal sealed record BackupContents(BackupSummary Summary, ImmutableArray<BackupItem> Items)
 {
-    /// <inheritdoc cref="BackupFile.Verify"/>
-    public static BackupContents Read(string path)
+    public static BackupContents Read(BackupSections backup)
     {
-        Dictionary<GroupId, long> sizes = [];
-        using var state = new MemoryStream();
-        BackupManifest manifest = BackupReader.ReadAll(path, (group, reader) =>
-            sizes[group.Id] = group.Machine == ConfigMachine.Name ? reader.CopySection(state, Array.MaxLength) : reader.CopySection(Stream.Null));
-        ConfigState config = ConfigIn(state);
-        IEnumerable<BackupItem> items = manifest.Groups
+        ConfigState config = BackupState.ReadConfig(backup);
+        IEnumerable<BackupItem> items = backup.Manifest.Groups
             .GroupBy(group => OwnerOf(group, config))
-            .Select(owned => new BackupItem(owned.Key.Kind, owned.Key.Name, owned.Key.Machine, owned.Count(), owned.Sum(group => sizes[group.Id])));
-        return new BackupContents(manifest.Summary, [.. items.OrderBy(item => item.Kind, StringComparer.Ordinal).ThenBy(item => item.Name, StringComparer.Ordinal)]);
-    }
-
-    private static ConfigState ConfigIn(MemoryStream state)
-    {
-        try
-        {
-            return state.Length == 0 ? ConfigState.Empty : ((ConfigMachine)BackupState.Restore(ConfigMachine.Definition, state).Machine).State;
-        }
-        catch (InvalidDataException)
-        {
-            // The checksum has matched, so a later release wrote this state. Its groups are listed by their ids.
-            return ConfigState.Empty;
-        }
+            .Select(owned => new BackupItem(owned.Key.Kind, owned.Key.Name, owned.Key.Machine, owned.Count(), owned.Sum(backup.SizeOf)));
+        return new BackupContents(
+            backup.Manifest.Summary, [.. items.OrderBy(item => item.Kind, StringComparer.Ordinal).ThenBy(item => item.Name, StringComparer.Ordinal)]);
     }
 
     private static (string Kind, string Name, MachineName Machine) OwnerOf(BackupGroup group, ConfigState config)

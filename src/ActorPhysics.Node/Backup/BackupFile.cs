@@ -53,7 +53,10 @@ public static class BackupFile
 
     /// <inheritdoc cref="Restore(string, string, IReadOnlyCollection{string})"/>
     /// <param name="hold">Whether the restored cluster starts with its timers, calls and effects paused, until an operator resumes them.</param>
-    public static BackupSummary Restore(string path, string folder, IReadOnlyCollection<string> majoritySpaces, bool hold)
+    public static BackupSummary Restore(string path, string folder, IReadOnlyCollection<string> majoritySpaces, bool hold) =>
+        Restore(() => BackupSections.OfFile(path), folder, majoritySpaces, hold);
+
+    internal static BackupSummary Restore(Func<BackupSections> open, string folder, IReadOnlyCollection<string> majoritySpaces, bool hold)
     {
         ArgumentNullException.ThrowIfNull(majoritySpaces);
         if (File.Exists(folder) || (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any(entry => Path.GetFileName(entry) != "lost+found")))
@@ -61,13 +64,14 @@ public static class BackupFile
             throw new ArgumentException($"'{folder}' is not an empty folder. A restore makes a new cluster and overwrites nothing.");
         }
 
-        var contents = BackupContents.Read(path);
+        BackupSections backup = open();
+        var contents = BackupContents.Read(backup);
         if (majoritySpaces.Except(contents.Items.Where(item => item.Kind == "space").Select(item => item.Name)).FirstOrDefault() is { } unknown)
         {
             throw new ArgumentException($"The backup has no space '{unknown}' with quorums.");
         }
 
-        RestoreFolder.In(folder).Unpack(path, [.. majoritySpaces], hold);
+        RestoreFolder.In(folder).Unpack(backup, [.. majoritySpaces], hold);
         return contents.Summary;
     }
 

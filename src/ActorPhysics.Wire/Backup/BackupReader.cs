@@ -15,6 +15,11 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly byte[] _buffer = new byte[64 * 1024];
 
+    /// <summary>The format that the backup must have.</summary>
+    public uint Version { get; init; } = BackupWriter.Version;
+
+    public long Position => input.Position;
+
     public static bool HasMagic(Stream input)
     {
         Span<byte> start = stackalloc byte[BackupWriter.Magic.Length];
@@ -55,9 +60,9 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
         }
 
         _hash.AppendData(BackupWriter.Magic);
-        if (ReadNumber() is var version and not BackupWriter.Version)
+        if (ReadNumber() is var version && version != Version)
         {
-            throw new InvalidDataException($"'{name}' is damaged or from a later release: its format is {version}, and this release reads {BackupWriter.Version}.");
+            throw new InvalidDataException($"'{name}' is damaged or from a later release: its format is {version}, and this release reads {Version}.");
         }
 
         using var manifest = new MemoryStream();

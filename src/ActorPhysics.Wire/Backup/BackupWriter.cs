@@ -8,6 +8,9 @@ internal sealed class BackupWriter(Stream output, CancellationToken cancellation
 {
     public const uint Version = 1;
 
+    /// <summary>That of an archive's differential base, which cannot be restored by itself.</summary>
+    public const uint DifferentialVersion = 2;
+
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly byte[] _number = new byte[sizeof(uint)];
 
@@ -15,10 +18,10 @@ internal sealed class BackupWriter(Stream output, CancellationToken cancellation
 
     public long WrittenBytes { get; private set; }
 
-    public async Task BeginAsync(BackupManifest manifest)
+    public async Task BeginAsync(BackupManifest manifest, uint version = Version)
     {
         await WriteAsync(Magic.ToArray()).ConfigureAwait(false);
-        await WriteAsync(Version).ConfigureAwait(false);
+        await WriteAsync(version).ConfigureAwait(false);
         await WriteChunkAsync(manifest.Encode()).ConfigureAwait(false);
         await WriteChunkAsync(default).ConfigureAwait(false);
     }

@@ -14,6 +14,9 @@ internal sealed record ArchivePolicy(TimeSpan Interval, TimeSpan BaseInterval, T
     /// </summary>
     public long MinLogBytesPerBase { get; init; } = 256 * 1024 * 1024;
 
+    /// <summary>A smaller base is always stored whole, so that it depends on no other.</summary>
+    public long MinDifferentialBytes { get; init; } = 64 * 1024 * 1024;
+
     /// <summary>An early base comes no sooner than this after the last one.</summary>
     public TimeSpan MinBaseInterval { get; init; } = TimeSpan.FromMinutes(10);
 

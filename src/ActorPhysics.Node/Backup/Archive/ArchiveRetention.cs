@@ -38,7 +38,10 @@ internal static class ArchiveRetention
             return;
         }
 
-        foreach (BaseName name in bases.Take(expired))
+        expired = await CountUnneededAsync(archive, bases, expired).ConfigureAwait(false);
+
+        // A differential base goes before its full one.
+        foreach (BaseName name in bases.Take(expired).Reverse())
         {
             await archive.DeleteAsync(name.ToString()).ConfigureAwait(false);
         }
@@ -57,5 +60,21 @@ internal static class ArchiveRetention
                 await Task.WhenAll(some.Select(archive.DeleteAsync)).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>How many of the expired bases precede every full base that a remaining one needs.</summary>
+    private static async Task<int> CountUnneededAsync(ArchiveObjects archive, List<BaseName> bases, int expired)
+    {
+        for (int index = bases.Count - 1; expired > 0 && index >= expired; index--)
+        {
+            if (await archive.FindWholeAsync(bases[index].ToString(), Wire.Protos.ArchivedBytes.Parser).ConfigureAwait(false) is { } file
+                && BaseName.Parse(file.FullBase) is { } full
+                && bases.IndexOf(full) is >= 0 and var needed)
+            {
+                expired = Math.Min(expired, needed);
+            }
+        }
+
+        return expired;
     }
 }

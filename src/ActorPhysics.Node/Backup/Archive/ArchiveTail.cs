@@ -10,7 +10,7 @@ namespace ActorPhysics.Hosting.Backup;
 /// <param name="Number">Of the last point; 0 in an empty archive.</param>
 /// <param name="Last">Null if there is none, or it cannot be read.</param>
 /// <param name="Bases">The oldest comes first.</param>
-/// <param name="BaseBytes">The length of the newest base.</param>
+/// <param name="BaseBytes">The length of the newest base, as if it were a full one.</param>
 internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableArray<BaseName> Bases, long BaseBytes)
 {
     private const int MaxGaps = 32;
@@ -58,7 +58,8 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
             whole ??= await archive.FindPointAsync(tried, owner).ConfigureAwait(false);
         }
 
-        return new ArchiveTail(number, whole?.Number == number ? whole : null, [.. bases], newest?.Length ?? 0)
+        long baseBytes = Math.Max(newest?.Length ?? 0, newest?.Sections.Sum(section => section.StateBytes) ?? 0);
+        return new ArchiveTail(number, whole?.Number == number ? whole : null, [.. bases], baseBytes)
         {
             LastWhole = whole,
             MissingPoint = bases is [.., BaseName start] ? FirstMissing(points, start.After) : null,
@@ -103,11 +104,12 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         return present < (ulong)points.Count ? after + 1 + present : null;
     }
 
-    /// <summary>Null if the base is another cluster's, or lacks a part. Their contents are checked only by a restore.</summary>
+    /// <summary>Null if the base is another cluster's, or it or its full base lacks a part. Their contents are checked only by a restore.</summary>
     private static async Task<ArchivedBytes?> FindWholeAsync(ArchiveObjects archive, BaseName name, ArchiveOwner? owner) =>
         await archive.FindWholeAsync(name.ToString(), ArchivedBytes.Parser).ConfigureAwait(false) is { } file
         && !ArchiveOwners.Differ(owner, file.Link?.Owner)
         && (file.Parts == 0 || (await archive.ListAsync(file.Folder).ConfigureAwait(false)).Count >= file.Parts)
+            && (BaseName.Parse(file.FullBase) is not { } full || await FindWholeAsync(archive, full, owner).ConfigureAwait(false) is not null)
             ? file
             : null;
 }

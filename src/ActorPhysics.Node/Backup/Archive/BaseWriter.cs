@@ -102,7 +102,7 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         {
             _uploadBegan = Clock.GetTimestamp();
             _isSettled = false;
-            _upload = UploadAsync(tail.Last!);
+            _upload = UploadAsync(tail);
         }
     }
 
@@ -122,18 +122,56 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         return age >= policy.BaseInterval || (hasLongLog && age >= policy.MinBaseInterval);
     }
 
-    private async Task<(BaseName Name, ArchivedBytes File)> UploadAsync(RestorePoint after)
+    private async Task<(BaseName Name, ArchivedBytes File)> UploadAsync(ArchiveTail tail)
     {
         _logBytes = 0;
+        try
+        {
+            if (await FindFullBaseAsync(tail).ConfigureAwait(false) is { } full)
+            {
+                return await UploadAsync(tail.Last!, full).ConfigureAwait(false);
+            }
+        }
+        catch (InvalidDataException)
+        {
+            // The full base is damaged, so a new one takes its place.
+        }
+
+        return await UploadAsync(tail.Last!, full: null).ConfigureAwait(false);
+    }
+
+    /// <summary>The base from which the next one only stores its differences; null if a full one is due.</summary>
+    private async Task<StoredBase?> FindFullBaseAsync(ArchiveTail tail)
+    {
+        if (tail.Bases is not [.., BaseName last] || tail.BaseBytes < policy.MinDifferentialBytes)
+        {
+            return null;
+        }
+
+        StoredBase newest = await StoredBase.OpenAsync(archive, last).ConfigureAwait(false);
+        StoredBase full = newest.Full;
+
+        // A full base outlasts the retention by its last differential's age, and so does all that was erased since.
+        TimeSpan age = ArchiveTime.Between(full.Name.TakenAt, Now);
+        bool isYoung = age >= TimeSpan.Zero && age < policy.Retention / 2;
+        long savedBytes = newest == full
+            ? full.File.Sections.Where(section => section.HasRows).Sum(section => section.StateBytes)
+            : tail.BaseBytes - newest.File.Length;
+        return isYoung && savedBytes > tail.BaseBytes / 2 ? full : null;
+    }
+
+    private async Task<(BaseName Name, ArchivedBytes File)> UploadAsync(RestorePoint after, StoredBase? full)
+    {
+        var encoder = new BaseEncoder(full);
         ClientRuntime runtime = client.Options.Runtime;
         var file = new PartWriter(archive, ArchiveNames.PartFolder(after.Number, runtime.NextId()), policy.PartBytes, runtime);
         await using ConfiguredAsyncDisposable closing = file.ConfigureAwait(false);
         BackupSummary summary;
         try
         {
-            summary = await new BackupClient(client) { IsArchiveBase = true }.WriteAsync(file, progress: null, cancellation).ConfigureAwait(false);
+            summary = await new BackupClient(client) { ArchiveBase = encoder }.WriteAsync(file, progress: null, cancellation).ConfigureAwait(false);
         }
-        catch (RequestException)
+        catch (Exception fault) when (fault is RequestException or InvalidDataException)
         {
             await file.AbandonAsync().ConfigureAwait(false);
             throw;
@@ -141,6 +179,9 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
 
         ArchivedBytes stored = file.Describe();
         stored.Tail = ByteString.CopyFrom(stored.Tail.Span);
+        stored.PartBytes = policy.PartBytes;
+        stored.Sections.Add(encoder.Sections);
+        stored.FullBase = full?.Name.ToString() ?? "";
         stored.Link = new() { Owner = ArchiveOwners.Of(after.Manifest), Previous = after.Id };
         return (new BaseName(after.Number, new LogTime((ulong)summary.TakenAt.ToUnixTimeMilliseconds())), stored);
     }

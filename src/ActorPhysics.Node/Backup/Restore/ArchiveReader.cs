@@ -99,17 +99,13 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             }
         }
 
-        PointChain chain = ReadBase(choice.Base, (group, reader) =>
+        StoredBase start = OpenBase(choice.Base);
+        PointChain chain = ReadBase(start, checksAll: false);
+        foreach (BackupGroup group in chain.Manifest.Groups.Where(group => wanted.ContainsKey(group.Id)))
         {
-            if (!wanted.TryGetValue(group.Id, out BackupGroup? end))
-            {
-                reader.CopySection(Stream.Null);
-                return;
-            }
-
-            Begin(end, group.Index);
-            spool.Append(group.Id, output => reader.CopySection(output));
-        });
+            Begin(wanted[group.Id], group.Index);
+            spool.Append(group.Id, start);
+        }
         void Add(Wire.Protos.ArchivedLog log, byte[] framed)
         {
             var group = new GroupId(log.Group);
@@ -189,7 +185,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
     {
         try
         {
-            return ReadBase(start, static (_, reader) => reader.CopySection(Stream.Null));
+            return ReadBase(OpenBase(start), checksAll: true);
         }
         catch (InvalidDataException fault)
         {
@@ -198,11 +194,13 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         }
     }
 
-    private PointChain ReadBase(BaseName start, Action<BackupGroup, BackupReader> readState)
+    private StoredBase OpenBase(BaseName name) => StoredBase.OpenAsync(archive, name).GetAwaiter().GetResult();
+
+    private PointChain ReadBase(StoredBase source, bool checksAll)
     {
-        ArchivedBytes stored = archive.ReadBaseAsync(start).GetAwaiter().GetResult();
-        using var file = new PartReader(archive, stored);
-        BackupManifest manifest = BackupReader.ReadAll(file, start.ToString(), readState);
+        BaseName start = source.Name;
+        ArchivedBytes stored = source.File;
+        BackupManifest manifest = source.ReadManifest(checksAll);
         ArchiveOwner own = ArchiveOwners.Of(manifest);
         ArchiveOwner? owner = archive.FindOwnerAsync().GetAwaiter().GetResult();
         if (ArchiveOwners.Differ(owner, own))

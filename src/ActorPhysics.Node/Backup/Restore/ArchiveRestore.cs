@@ -8,7 +8,7 @@ namespace ActorPhysics.Hosting.Backup;
 /// A node's restore straight from an archive, which it only reads. The nodes reach their <see cref="RestoreAgreement"/> in
 /// the new cluster's own archive, and record their imports there. Thread-safe; all members block.
 /// </summary>
-/// <param name="scratchFolder">Where the states lie until the node stops; null for the folder of temporary files.</param>
+/// <param name="scratchFolder">Where the entries since the base lie until the node stops; null for the folder of temporary files.</param>
 internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFolder) : IRestoreSource, IDisposable
 {
     private readonly IArchiveStore _source = ArchiveStores.Open(request.Source);
@@ -53,6 +53,19 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
     {
         using var restore = new ArchiveRestore(request, scratchFolder: null);
         return Guarded(() => restore.Agreement.FindPlan() ?? restore.Agreement.Propose(knownId)).Manifest.Cluster;
+    }
+
+    /// <summary>The importer takes an <see cref="IOException"/> for a fault of the node's own disk.</summary>
+    public static T Guarded<T>(Func<T> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (IOException fault)
+        {
+            throw new InvalidDataException(fault.Message, fault);
+        }
     }
 
     /// <summary>Fixes the point for all nodes, unless another has done so. Call it before the first import.</summary>
@@ -119,19 +132,6 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
     }
 
     private static string MarkerOf(NodeId node, GroupId group) => $"restore/imported/{group.Value}-n{node.Value}";
-
-    /// <summary>The importer takes an <see cref="IOException"/> for a fault of the node's own disk.</summary>
-    private static T Guarded<T>(Func<T> work)
-    {
-        try
-        {
-            return work();
-        }
-        catch (IOException fault)
-        {
-            throw new InvalidDataException(fault.Message, fault);
-        }
-    }
 
     private void Decide(RestorePlan own, Action rehearse)
     {

@@ -1,14 +1,20 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
-/// Sorts bytes by group in one scratch file, because an archive has them by time. One thread writes it, and then any number may read.
+/// 
+/// Puts each group's section together. Its entries go through one scratch file, because an archive has them by time, and its state stays in the
+/// archive until it is read. One thread writes it, and then any number may read.
+/// 
 /// </summary>
 internal sealed class GroupSpool(Stream scratch) : IDisposable
 {
-    private readonly Dictionary<GroupId, List<(long Start, long Length)>> _extents = [];
+    private const int ChunkBytes = 64 * 1024;
+
+    private readonly Dictionary<GroupId, List<Extent>> _extents = [];
     private readonly Lock _gate = new();
     private long _end;
 
@@ -36,17 +42,19 @@ internal sealed class GroupSpool(Stream scratch) : IDisposable
     public void Append(GroupId group, Action<Stream> write)
     {
         write(scratch);
-        if (!_extents.TryGetValue(group, out List<(long Start, long Length)>? extents))
-        {
-            _extents[group] = extents = [];
-        }
-
-        extents.Add((_end, scratch.Position - _end));
+        Add(group, new Extent(ReadScratch(_end, scratch.Position), scratch.Position - _end));
         _end = scratch.Position;
     }
 
+    /// <summary>Adds the group's state in a base to its bytes.</summary>
+    public void Append(GroupId group, StoredBase source) => Add(group, new Extent(ReadState(source, group), source.StateBytesOf(group)));
+
     /// <summary>Empty for a group of which nothing was written. It can go back to its start.</summary>
-    public Stream OpenRead(GroupId group) => new Reader(this, _extents.GetValueOrDefault(group, []));
+    public Stream OpenRead(GroupId group)
+    {
+        List<Extent> extents = _extents.GetValueOrDefault(group, []);
+        return new ChunkStream(extents.SelectMany(extent => extent.Chunks), extents.Sum(extent => extent.Length));
+    }
 
     public void Dispose()
     {
@@ -56,65 +64,35 @@ internal sealed class GroupSpool(Stream scratch) : IDisposable
         }
     }
 
-    private void ReadAt(long position, Span<byte> buffer)
+    private static IEnumerable<ReadOnlyMemory<byte>> ReadState(StoredBase source, GroupId group)
     {
-        lock (_gate)
+        using IEnumerator<ReadOnlyMemory<byte>> chunks = source.ReadStateAsync(group).ToBlockingEnumerable().GetEnumerator();
+        while (ArchiveRestore.Guarded(chunks.MoveNext))
         {
-            scratch.Position = position;
-            scratch.ReadExactly(buffer);
+            yield return chunks.Current;
         }
     }
 
-    private sealed class Reader(GroupSpool spool, List<(long Start, long Length)> extents) : ForwardStream(FileAccess.Read)
+    private void Add(GroupId group, Extent extent)
     {
-        private int _extent;
-        private long _offset;
-        private long _position;
+        _extents.TryAdd(group, []);
+        _extents[group].Add(extent);
+    }
 
-        public override bool CanSeek => true;
-
-        public override long Length { get; } = extents.Sum(extent => extent.Length);
-
-        public override long Position
+    private IEnumerable<ReadOnlyMemory<byte>> ReadScratch(long start, long end)
+    {
+        for (long position = start; position < end; position += ChunkBytes)
         {
-            get => _position;
-            set
+            byte[] chunk = new byte[Math.Min(ChunkBytes, end - position)];
+            lock (_gate)
             {
-                _extent = 0;
-                _offset = value;
-                _position = value;
-            }
-        }
-
-        public override int Read(Span<byte> buffer)
-        {
-            while (_extent < extents.Count && _offset >= extents[_extent].Length)
-            {
-                _offset -= extents[_extent++].Length;
+                scratch.Position = position;
+                scratch.ReadExactly(chunk);
             }
 
-            if (_extent == extents.Count)
-            {
-                return 0;
-            }
-
-            int count = (int)Math.Min(buffer.Length, extents[_extent].Length - _offset);
-            spool.ReadAt(extents[_extent].Start + _offset, buffer[..count]);
-            _offset += count;
-            _position += count;
-            return count;
-        }
-
-        public override long Seek(long offset, SeekOrigin origin) => Position = offset + origin switch
-        {
-            SeekOrigin.Begin => 0,
-            SeekOrigin.Current => _position,
-            _ => Length,
-        };
-
-        public override void Flush()
-        {
-            // Nothing is written.
+            yield return chunk;
         }
     }
+
+    private readonly record struct Extent(IEnumerable<ReadOnlyMemory<byte>> Chunks, long Length);
 }

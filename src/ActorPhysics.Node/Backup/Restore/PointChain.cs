@@ -123,7 +123,7 @@ internal sealed class PointChain(ArchiveObjects archive, BaseName start, BackupM
 
     private IEnumerable<(ArchivedLog Log, byte[] Framed)> LogsOf(RestorePoint point)
     {
-        using var logs = new PartReader(archive, point.Logs);
+        using Stream logs = PartReader.Open(archive, point.Logs);
         byte[] length = new byte[sizeof(int)];
         while (logs.Position < logs.Length)
         {

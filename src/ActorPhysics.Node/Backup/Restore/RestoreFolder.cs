@@ -58,7 +58,7 @@ internal class RestoreFolder(string path) : IRestoreSource
         : null;
 
     /// <summary>The settings appear last, and mark the folder as complete.</summary>
-    public void Unpack(string backup, ImmutableArray<string> majoritySpaces, bool hold)
+    public void Unpack(BackupSections backup, ImmutableArray<string> majoritySpaces, bool hold)
     {
         Directory.CreateDirectory(path);
         using FileStream held = BackupFile.Create(Path.Combine(path, "lock"));
@@ -67,8 +67,13 @@ internal class RestoreFolder(string path) : IRestoreSource
             throw new ArgumentException($"Another restore into '{path}' has just finished. A restore overwrites nothing.");
         }
 
-        BackupManifest manifest = BackupReader.ReadAll(backup, WriteState) with { MajoritySpaces = majoritySpaces };
-        manifest = WriteManifest(manifest, DateTimeOffset.UtcNow, hold);
+        foreach (BackupGroup group in backup.Manifest.Groups)
+        {
+            using Stream section = backup.Open(group.Id);
+            Write(StatePath(group.Id), section.CopyTo);
+        }
+
+        BackupManifest manifest = WriteManifest(backup.Manifest with { MajoritySpaces = majoritySpaces }, DateTimeOffset.UtcNow, hold);
         string settings = Path.Combine(path, "settings");
         Write(settings, file => file.Write(Encoding.UTF8.GetBytes(SettingsFor(manifest))));
         FileSync.SyncFolder(path);

@@ -35,6 +35,7 @@ internal sealed class ArchiveOperator(SpaceRun run, SeededRandom random) : IWorl
         Interval, BaseInterval: TimeSpan.FromSeconds(random.Pick([2, 5, 600])), Retention: TimeSpan.FromSeconds(random.Pick([3, 600])))
     {
         PartBytes = random.Pick([2048, 1 << 20]),
+        MinDifferentialBytes = 0,
     };
 
     private BackupLoad? _load;
