@@ -100,7 +100,9 @@ internal sealed class Growth(ControlDesk desk, ReplicaCountGate gate)
     {
         NodeRecord[] fit = [.. desk.State.Nodes.Values.Where(IsFit)];
         List<NodeId> chosen = [.. now.Members.Select(member => member.Node)];
-        if (!chosen.TrueForAll(member => desk.Sight.IsWeightless(member) ? desk.IsFit(member) : fit.Any(node => node.Node == member)))
+
+        // A member on a drained node keeps its seat, and needs company all the more.
+        if (!chosen.TrueForAll(member => desk.IsFit(member) && (desk.Sight.IsWeightless(member) || desk.IsPresent(member))))
         {
             return null;
         }

@@ -44,6 +44,16 @@ public sealed class GrowthTests : ControllerBench
     }
 
     [Fact]
+    public void A_sole_voter_on_a_drained_node_gets_company()
+    {
+        _controller.Step(new OfficeTaken(_now, After(Founding(Single), new DrainNode(new NodeId(1), Drain: true))), Effects);
+
+        SendOrder[] orders = Tick(Voters(1), Fit(1), Fit(2), Fit(3));
+
+        Assert.Equal([2UL, 3], orders.Where(sent => sent.Order is JoinOrder).Select(sent => sent.To.Value));
+    }
+
+    [Fact]
     public void A_wrong_clock_does_not_keep_a_cluster_at_one_copy()
     {
         TakeOffice();
