@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Queries;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Calls;
@@ -69,10 +70,9 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     public async Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
     {
         await caller.MapAsync(_deadline.Remaining, cancellation).ConfigureAwait(false);
-        byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
         while (true)
         {
-            IReadOnlyList<ShardAnswer> answers = await caller.Space.ReadShardsAsync(KeyRange.All, query, level, _deadline.Remaining, cancellation).ConfigureAwait(false);
+            IReadOnlyList<ShardAnswer> answers = await AskAsync(scan, level, cancellation).ConfigureAwait(false);
             (KeyRange Range, ScanPage Page)[] pages = [.. answers.Select(each => (each.Range, ScanPage.Parser.ParseFrom(each.Reply.Result.Span)))];
             if (!Array.Exists(pages, each => each.Page.IsIndexIncomplete))
             {
@@ -99,4 +99,21 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     private static ByteString PlaceOf(EntityRow row) => row.Position.IsEmpty ? row.Key : row.Position;
 
     private static ByteString EndOf(ScanPage page) => page.PassedThrough.IsEmpty ? PlaceOf(page.Rows[^1]) : page.PassedThrough;
+
+    private async Task<IReadOnlyList<ShardAnswer>> AskAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
+    {
+        try
+        {
+            byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
+            return await caller.Space.ReadShardsAsync(KeyRange.All, query, level, _deadline.Remaining, cancellation).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (
+            refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest && (scan.TakesShortPage || scan.OutdatedStamps.Count > 0))
+        {
+            // A node of release 0.4.0 leads, which knows neither field. Both only save work.
+            var plain = new Scan(scan) { TakesShortPage = false };
+            plain.OutdatedStamps.Clear();
+            return await AskAsync(plain, level, cancellation).ConfigureAwait(false);
+        }
+    }
 }

@@ -47,6 +47,7 @@ internal sealed class EntityLoad(bool isOn, bool hasCustomers)
         foreach (Process node in isOn ? nodes : [])
         {
             await ExpectOfCustomersAsync(node, ("join anna", "joined"));
+            await ExpectOfCustomersAsync(node, ("list", "anna"));
             await ExpectOfCustomersAsync(node, ("join rival", "taken"));
             await RoundAsync(node);
             _visits++;

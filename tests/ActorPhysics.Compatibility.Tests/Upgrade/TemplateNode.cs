@@ -37,6 +37,7 @@ internal static class TemplateNode
         ["join", string id] => await JoinAsync(entities.Get<Customer>(id)),
         ["buy", string number] => await BuyAsync(entities, int.Parse(number, CultureInfo.InvariantCulture)),
         ["find", string total] => await FindAsync(entities.States<CustomerState>(), long.Parse(total, CultureInfo.InvariantCulture)),
+        ["list"] => await ListAsync(entities.States<CustomerState>()),
         ["archive"] => await ArchiveAsync(entities),
         ["settle", string rounds] => await SettleAsync(entities, int.Parse(rounds, CultureInfo.InvariantCulture)),
         _ => throw new ArgumentException($"no such call: {string.Join(' ', words)}", nameof(words)),
@@ -73,6 +74,9 @@ internal static class TemplateNode
 
     private static async Task<string> FindAsync(EntityStates<CustomerState> customers, long total) =>
         string.Join(' ', (await customers.Where(each => each.City == "Oslo" && each.Total == total).ReadAsync()).Items.Keys);
+
+    private static async Task<string> ListAsync(EntityStates<CustomerState> customers) =>
+        string.Join(' ', (await customers.ListAsync("ann")).Items.Keys);
 
     private static async Task<string> SettleAsync(EntityClient entities, int rounds) =>
         $"{await DescribeAsync(entities, rounds)}, report {await Report.ReadThroughAsync("anna", rounds)}";
