@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -20,11 +21,14 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
 {
     private const int PageRows = 128;
 
-    // Leaves the shard time for its clients.
+    // While the node has clients, a pass rests for so many times as long as its last page took.
+    private const int RestPerPage = 4;
+    private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PagePause = TimeSpan.FromMilliseconds(5);
 
     private readonly List<(EntityRow Row, ByteString State)> _page = [];
     private ByteString _after = ByteString.Empty;
+    private MonotonicTime? _pageBegan;
     private int _openCommits;
     private int _refused;
     private long _rewritten;
@@ -40,7 +44,11 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
     /// <summary>As under a quota, when the next page would fare no better.</summary>
     private bool WasPageRefused => _refused > 0 && _refused == _page.Count;
 
-    public void Schedule() => Runtime.Loop.SetTimer(Runtime.Loop.Now + PagePause, this, tag: 0);
+    public void Schedule()
+    {
+        TimeSpan rest = Runtime.HasClients && _pageBegan is { } began ? (Runtime.Loop.Now - began) * RestPerPage : TimeSpan.Zero;
+        Runtime.Loop.SetTimer(Runtime.Loop.Now + PagePause + (rest < LongestRest ? rest : LongestRest), this, tag: 0);
+    }
 
     /// <summary>The nodes are asked before each page, so that the pass stops when a deployment is rolled back.</summary>
     public void TimerFired(TimerHandle timer, ulong tag) => sweep.CheckNodes(type, ReadPage);
@@ -74,6 +82,7 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
             return;
         }
 
+        _pageBegan = Runtime.Loop.Now;
         _after = last.Key;
         _page.Clear();
         _refused = 0;
