@@ -1,4 +1,5 @@
 using System.Text;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -26,6 +27,7 @@ internal sealed class CommandApplier(StateContents state, CommandInspector inspe
         var reader = new CommandBatchReader(commands);
         while (reader.TryRead(out CommandView command))
         {
+            using var meter = StepMeter.Start(state, command.Kind);
             state.Parts.Outbox.OfferSalt(command.EffectSalt);
 
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.

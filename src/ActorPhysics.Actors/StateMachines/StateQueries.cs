@@ -1,4 +1,5 @@
 using System.Text;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -127,6 +128,7 @@ internal sealed class StateQueries(StateContents state)
             (_hasBeenQueried, _queryCheck) = (true, QueryCheck.For(state.Machine));
         }
 
+        using var meter = StepMeter.Start(state, command: null);
         ulong?[]? before = _queryCheck?.Begin();
         try
         {

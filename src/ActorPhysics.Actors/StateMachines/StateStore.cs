@@ -61,6 +61,9 @@ public sealed class StateStore : IRevised
 
     long IRevised.Revision => Revision;
 
+    /// <summary>How many rows were looked up or scanned. With <see cref="Revision"/>, it gives the cost of a step.</summary>
+    internal long RowsRead { get; set; }
+
     /// <summary>Rows that lookups and scans pass over, also those of a fork. The sizes and a capture include them.</summary>
     internal HiddenRows? Hidden { get; set; }
 
@@ -233,7 +236,11 @@ public sealed class StateStore : IRevised
     internal StoreCursor ScanAll(ReadOnlySpan<byte> from) => new(this, AllChanges(), _disk, from, to: default, hidden: null);
 
     /// <summary>The value of a key, even of a <see cref="Hidden"/> one; null if there is none.</summary>
-    internal byte[]? FindAny(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
+    internal byte[]? FindAny(ReadOnlySpan<byte> key)
+    {
+        RowsRead++;
+        return _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
+    }
 
     private byte[]? Find(ReadOnlySpan<byte> key) => FindAny(key) is { } value && Hidden?.Contains(key) != true ? value : null;
 

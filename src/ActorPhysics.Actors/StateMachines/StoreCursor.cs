@@ -67,6 +67,7 @@ public sealed class StoreCursor
                 return false;
             }
 
+            _store.RowsRead++;
             _order = !hasStored ? -1 : !_hasRecent ? 1 : _recent.Key.SequenceCompareTo(_page[_place].Key);
         }
         while ((_order <= 0 && _recent.Value is null) || _hidden?.Contains(Key) == true);

@@ -1,3 +1,5 @@
+using ActorPhysics.Wire.Commands;
+
 namespace ActorPhysics.Actors.Stores;
 
 /// <summary>What a <see cref="NodeStore"/> needs of its machine. The simulator replaces all of it.</summary>
@@ -15,6 +17,9 @@ internal sealed record StorePorts
     /// <summary>Disposes without blocking the caller.</summary>
     public Action<IDisposable> DisposeLater { get; init; } =
         static closed => ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), closed, preferLocal: false);
+
+    /// <summary>Hears of each command and query how many rows it has read and written. Null unless somebody holds them to a budget.</summary>
+    public Action<CommandKind?, long>? StepEnded { get; init; }
 
     /// <summary>How many bytes of changes are collected for one write to the engine.</summary>
     public long BatchBytes { get; init; } = 512 * 1024;

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Protos.Streams;
+using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Client.Streams;
@@ -139,6 +140,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
 
     private static UInt128 After(ulong clock) => new(clock, ulong.MaxValue);
 
+    private static UInt128 EndOf(StreamReply page) =>
+        page.HasMore ? PositionOf(page.Entries[^1]) : After(page.PassedClock != 0 ? page.PassedClock : page.Clock);
+
     /// <param name="clockOf">Null keeps the cursor's position.</param>
     private FeedOffset OffsetAt(Func<Cursor, ulong?> clockOf) => new(
         Array.ConvertAll(_cursors, cursor => cursor.Range),
@@ -185,13 +189,27 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         }
 
         var query = new ReadFeed(feed) { AfterClock = (ulong)(cursor.Fetched >> 64), AfterGroup = (ulong)cursor.Fetched, ThroughClock = cursor.End!.Value, Limit = source.PageSize };
-        ShardReply[] pages = await AskAsync(cursor.Range, new StreamRequest { ReadFeed = query }, cancellation).ConfigureAwait(false);
+        ShardReply[] pages = await ReadPagesAsync(cursor.Range, query, cancellation).ConfigureAwait(false);
         return Array.ConvertAll(pages, page =>
-            new Cursor(page.Range, cursor.Fetched, page.Reply.HasMore ? PositionOf(page.Reply.Entries[^1]) : After(page.Reply.Clock), page.Reply.Clock)
+            new Cursor(page.Range, cursor.Fetched, EndOf(page.Reply), page.Reply.Clock)
             {
                 // After a merge the shard also answers for the ranges of other cursors. An entry without a stream is about the whole shard.
                 Page = new(page.Reply.Entries.Where(entry => entry.Stream.IsEmpty || page.Range.Contains(_kind, entry.Stream.Span))),
             });
+    }
+
+    private async Task<ShardReply[]> ReadPagesAsync(KeyRange range, ReadFeed query, CancellationToken cancellation)
+    {
+        try
+        {
+            return await AskAsync(range, new StreamRequest { ReadFeed = query }, cancellation).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (
+            query.TakesShortPage && refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest)
+        {
+            // A node of release 0.4.0 leads.
+            return await ReadPagesAsync(range, new ReadFeed(query) { TakesShortPage = false }, cancellation).ConfigureAwait(false);
+        }
     }
 
     private async Task<ShardReply[]> AskAsync(KeyRange range, StreamRequest request, CancellationToken cancellation)

@@ -41,6 +41,6 @@ internal abstract class EntityFeedCheck(FeedSource source, ByteString tag) : Fee
     }
 
     protected ValueTask<FeedEntry?> FindAsync(KeyRange range, FeedOffset after, Func<FeedEntry, bool> isWanted, CancellationToken cancellation) =>
-        new FeedReader(Source with { Range = range }, new ReadFeed { Tag = tag }, after, isLive: false)
+        new FeedReader(Source with { Range = range }, new ReadFeed { Tag = tag, TakesShortPage = true }, after, isLive: false)
             .ReadAsync(cancellation).FirstOrDefaultAsync(isWanted, cancellation);
 }

@@ -71,7 +71,8 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
             Encode = request =>
                 EntityRequests.Encode(new EntityRequest { Feed = request, OmitsStates = omitsStates && request.ReadFeed is not null }),
         };
-        return new FeedReader(source, new ReadFeed { Tag = type }, offset, isLive: true) { Check = new ChangeFeedCheck(source, type, type) };
+        var feed = new ReadFeed { Tag = type, TakesShortPage = true };
+        return new FeedReader(source, feed, offset, isLive: true) { Check = new ChangeFeedCheck(source, type, type) };
     }
 
     /// <summary>

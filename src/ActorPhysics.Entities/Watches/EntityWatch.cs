@@ -42,7 +42,7 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
 
         ShardMap map = await caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
         ShardingKind kind = map.Kind;
-        var feed = new ReadFeed { Tag = watched };
+        var feed = new ReadFeed { Tag = watched, TakesShortPage = true };
         var source = new FeedSource(caller.Client, caller.Space, entities.Timeout, EntityRequests.MaxPageRows)
         {
             Encode = static request => EntityRequests.Encode(new EntityRequest { Feed = request }),

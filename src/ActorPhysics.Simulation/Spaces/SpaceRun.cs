@@ -423,6 +423,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         try
         {
             evidence.AddRange(Plan.StreamEntities == 0 && Entities is null ? new SpaceJudge(this).Judge() : []);
+            evidence.AddRange(Entities?.Budget.Excess is { } excess ? [excess] : []);
             evidence.AddRange(_levels is null ? [] : new LevelJudge(_levels).Judge(isSharded: true));
             Judgement order = OrderJudge.Judge(KeyValueWorkload.Sharded, History, SearchOptions.Default);
             evidence.AddRange(order.Evidence);

@@ -13,6 +13,7 @@ internal static class ChangeFeed
 
     private const ulong KeptMs = 24 * 60 * 60_000;
     private const int RowOverheadBytes = 128;
+    private const int MaxRowsPassed = 2048;
     private const int TrimStepBytes = 32 * 1024;
 
     public static int CostOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> state) => RowOverheadBytes + key.Length + state.Length;
@@ -55,8 +56,15 @@ internal static class ChangeFeed
 
         StoreCursor cursor = tables.Store.Scan(
             EntityKeys.After(EntityKeys.Feed(read.AfterClock, read.AfterGroup, [])), EntityKeys.After(EntityKeys.Feed(read.ThroughClock, ulong.MaxValue, [])));
-        for (int bytes = 0; !reply.HasMore && cursor.MoveNext();)
+        ulong lastClock = 0;
+        for (int bytes = 0, rows = 0; !reply.HasMore && cursor.MoveNext(); rows++, lastClock = EntityKeys.TimeOf(cursor.Key))
         {
+            if (read.TakesShortPage && rows >= MaxRowsPassed && EntityKeys.TimeOf(cursor.Key) > lastClock)
+            {
+                reply.PassedClock = lastClock;
+                break;
+            }
+
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
             if (isType ? entity.StartsWith(watched) : entity.SequenceEqual(watched))
             {

@@ -34,7 +34,12 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
             Runtime = this,
         };
         var host = new EntityHost(Machines, workload.Services, () => new ActorPhysicsClient(new ClientCore(client))) { RunHandlers = RunHandlers };
-        return ports with { Entities = host, Effects = (this, [.. workload.Effects.Names]) };
+        return ports with
+        {
+            Entities = host,
+            Effects = (this, [.. workload.Effects.Names]),
+            Store = ports.Store with { StepEnded = workload.Budget.Note },
+        };
     }
 
     public override void Post(Action work) => After(TimeSpan.Zero, work);

@@ -38,6 +38,8 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
 
     public abstract EffectDeliverers Effects { get; }
 
+    public StepBudget Budget { get; } = new(run);
+
     public Tally Tally { get; } = new();
 
     /// <summary>How many rounds ended with an answer, and how many in doubt.</summary>
