@@ -179,12 +179,17 @@ internal static class EntityCommands
     private static void ChangeState(in EntityWrite write, Outcome outcome, ByteString? patch)
     {
         EntityRow row = write.Row;
-        PastStates.BeforeChange(write.Tables, write.Entity, row, patch);
+
+        // The feed reads a large first state from its row, which halves what new data writes.
+        bool isMarked = patch is not null
+            || (row.State.IsEmpty && outcome is { IsRewrite: false, State.Length: >= EntityRows.MinBaseBytes }
+                && write.Context.MachineVersion >= EntityRequests.CopyVersion);
+        PastStates.BeforeChange(write.Tables, write.Entity, row, patch, isMarked);
         row.State = outcome.State;
         row.Version = outcome.Deleted ? 0 : write.Commit.Version;
         if (!outcome.IsRewrite)
         {
-            row.ChangedAt = ChangeFeed.Add(write.Tables, write.Context, write.Entity, patch is null ? row.State.Span : PastStates.Mark);
+            row.ChangedAt = ChangeFeed.Add(write.Tables, write.Context, write.Entity, isMarked ? PastStates.Mark : row.State.Span);
         }
     }
 

@@ -188,6 +188,7 @@ public sealed partial class FeatureTests
     private void GiveDeadLetter(string entity)
     {
         var mail = new Send { Destination = "mail", Message = MessageWith("secret-dead!") };
+        Commit(entity, new Outcome { State = Bytes("""{"name":"secret-first!"}""") });
         Commit(entity, new Outcome { State = Bytes(LargeState), Sends = { mail } });
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("Refused."));
         _shard.Plan();

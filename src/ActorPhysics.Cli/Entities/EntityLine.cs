@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -128,6 +129,14 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     }
 
     /// <summary>JSON has these bytes only as white space, to which the stored form gives a meaning.</summary>
-    private static byte[] OnOneLine(ReadOnlySpan<byte> json) =>
-        [.. json.ToArray().Where(each => each is not ((byte)'\t' or (byte)'\r' or (byte)'\n'))];
+    private static ReadOnlySpan<byte> OnOneLine(ReadOnlySpan<byte> json)
+    {
+        var line = new ArrayBufferWriter<byte>(json.Length + 1);
+        foreach (Range piece in json.SplitAny("\t\r\n"u8))
+        {
+            line.Write(json[piece]);
+        }
+
+        return line.WrittenSpan;
+    }
 }

@@ -25,6 +25,7 @@ public sealed class GivenState(StoredCodec codec, int? form)
             { Unknown: [var unknown, ..] } => UnknownMember(unknown),
             _ when converts => null,
             { WasMigrated: true } => LacksVersion(),
+            _ when IsStoredAsGiven(given.Span, stored.Span) => null,
             _ => FindChange(Parse(given), Parse(stored)),
         };
     }
@@ -81,6 +82,10 @@ public sealed class GivenState(StoredCodec codec, int? form)
             : json.Span.IndexOf("\"$comparer\""u8) >= 0 ? present with { Form = JsonForm.Fields }
             : present;
     }
+
+    /// <summary>Spares most lines of an import the comparison of their members. The trailers are white space.</summary>
+    private bool IsStoredAsGiven(ReadOnlySpan<byte> given, ReadOnlySpan<byte> stored) =>
+        given.TrimEnd(" \t\r\n"u8).SequenceEqual(stored.TrimEnd(" \t\r\n"u8)) && !(IsByHand && given.IndexOf("null"u8) >= 0);
 
     private string? FindChange(JsonElement given, JsonElement stored)
     {

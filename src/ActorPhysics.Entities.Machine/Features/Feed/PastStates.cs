@@ -7,7 +7,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
-/// Gives the feed the states of changes that came as patches. Such an entry holds only a mark. Its state is the entity's own until the next change,
+/// Gives the feed patched states, and large first ones. Such an entry holds only a mark. Its state is the entity's own until the next change,
 /// which leaves the way back to it. The way goes backwards because the feed loses its oldest entries first. See docs/design/call-path.md.
 /// </summary>
 internal static class PastStates
@@ -20,7 +20,8 @@ internal static class PastStates
 
     /// <summary>Call before the row gets its new state.</summary>
     /// <param name="patch">Leads to that state; null if it came whole.</param>
-    public static void BeforeChange(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, ByteString? patch)
+    /// <param name="isMarked">Whether the feed gets only the mark for that state.</param>
+    public static void BeforeChange(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, ByteString? patch, bool isMarked)
     {
         bool isInFeed = row.PatchedChanges > 0 && IsInFeed(tables, entity, row.ChangedAt);
         bool undoes = isInFeed && patch is not null && row.PatchedChanges < WholeEvery;
@@ -35,7 +36,7 @@ internal static class PastStates
             tables.FeedBytes += ChangeFeed.CostOf(key, value);
         }
 
-        row.PatchedChanges = patch is null ? 0 : undoes ? row.PatchedChanges + 1 : 1;
+        row.PatchedChanges = !isMarked ? 0 : undoes ? row.PatchedChanges + 1 : 1;
     }
 
     /// <summary>The state of an entry with the mark.</summary>

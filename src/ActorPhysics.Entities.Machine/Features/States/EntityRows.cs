@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Machine;
 internal sealed class EntityRows(EntityTables tables)
 {
     // These decide replicated state, so they cannot change.
-    private const int MinBaseBytes = 2048;
+    public const int MinBaseBytes = 2048;
     private const int BytesPerEditedByte = 16;
 
     /// <summary>The row with its state.</summary>
