@@ -1,5 +1,15 @@
-# Sourced by service.sh: builds and starts each bank. Node N serves HTTP at port 510N, as in the template.
+# Sourced by service.sh and size.sh: builds and starts each bank. Node N serves HTTP at port 510N, as in the template.
 sources=$repository/tests/ActorPhysics.Peers
+
+http() { curl --no-progress-meter --fail --max-time 60 "$@"; }
+await_http() {
+  local deadline=$((SECONDS + ${patience:-180})) pid
+  until http "$@" > /dev/null 2>&1; do
+    for pid in "${pids[@]}"; do [ -d "/proc/$pid" ] || deadline=0; done
+    [ $SECONDS -lt $deadline ] || { tell "$system does not answer at $1: $(tail -n 5 "$data"/*.log)"; exit 1; }
+    sleep 0.5
+  done
+}
 
 replace() { # file old new
   local text
@@ -48,18 +58,20 @@ build_restate() {
 # Starts a process in a folder of its own, where it keeps its data.
 launch() { # name, variables, command
   mkdir -p "$data/$1"
-  env --chdir "$data/$1" "${@:2}" > "$data/$1.log" 2>&1 &
+  env --chdir "$data/$1" "${@:2}" >> "$data/$1.log" 2>&1 &
   pids+=($!)
 }
 
-start_template() {
-  local i profile project=$builds/$1 settings=/dev/null
+launch_template() { # name, number of the node, further variables
+  local profile project=$builds/$1 settings=/dev/null
   [[ $system != *-fastest ]] || settings=$sources/TemplateBank/fastest.env
-  for i in 1 2 3; do
-    install -D -t "$data/n$i" "$project"/deploy/app/appsettings*.json
-    mapfile -t profile < <(jq -r ".profiles.node$i.environmentVariables | to_entries[] | .key + \"=\" + .value" "$project/Properties/launchSettings.json")
-    launch n$i "${profile[@]}" bash -aec '. "$0"; exec "$@"' "$settings" "$project/deploy/app/Service" --urls http://127.0.0.1:510$i
-  done
+  install -D -t "$data/n$2" "$project"/deploy/app/appsettings*.json
+  mapfile -t profile < <(jq -r ".profiles.node$2.environmentVariables | to_entries[] | .key + \"=\" + .value" "$project/Properties/launchSettings.json")
+  launch n$2 "${profile[@]}" "${@:3}" bash -aec '. "$0"; exec "$@"' "$settings" "$project/deploy/app/Service" --urls http://127.0.0.1:510$2
+}
+start_template() {
+  local i
+  for i in 1 2 3; do launch_template "$1" $i; done
   for i in 1 2 3; do await_http http://127.0.0.1:510$i/readyz; done
 }
 start_machine() { start_template machine; }

@@ -44,7 +44,7 @@ end
 
 function done(run, latency_us)
   local errors = run.errors
-  io.write(string.format('{"sent":%d,"acknowledged":%d,"failed":%d,"seconds":%f,"p50Ms":%f,"p99Ms":%f}\n',
-    worker:get("sent"), run.requests - errors.status, errors.status + errors.connect + errors.read + errors.write,
-    run.duration / 1e6, latency_us:percentile(50) / 1e3, latency_us:percentile(99) / 1e3))
+  io.write(string.format('{"sent":%d,"acknowledged":%d,"failed":%d,"seconds":%f,"p50Ms":%f,"p99Ms":%f,"longestMs":%f}\n',
+    worker:get("sent"), run.requests - errors.status, errors.status + errors.connect + errors.read + errors.write + errors.timeout,
+    run.duration / 1e6, latency_us:percentile(50) / 1e3, latency_us:percentile(99) / 1e3, latency_us.max / 1e3))
 end

@@ -37,16 +37,6 @@ check_input() {
   [[ $SYSTEMS != *restate* ]] || node -e 'process.exitCode = +(parseInt(process.versions.node) < 22)' || refuse "Node.js $(node --version) is too old"
 }
 
-http() { curl --no-progress-meter --fail --max-time 60 "$@"; }
-await_http() {
-  local deadline=$((SECONDS + 180)) pid
-  until http "$@" > /dev/null 2>&1; do
-    for pid in "${pids[@]}"; do [ -d "/proc/$pid" ] || deadline=0; done
-    [ $SECONDS -lt $deadline ] || { tell "$system does not answer at $1: $(tail -n 5 "$data"/*.log)"; exit 1; }
-    sleep 0.5
-  done
-}
-
 # Of the whole machine: busy CPU time in microseconds, changes of thread, and bytes written to disk.
 counters() {
   awk -v tick=$((1000000 / $(getconf CLK_TCK))) '
