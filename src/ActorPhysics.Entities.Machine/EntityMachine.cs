@@ -157,7 +157,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public IReplicatedStateMachine Fork()
     {
-        StateStore fork = store.Fork();
+        // Opening the tables hides the rows of other shards, which the fork must inherit.
+        StateStore fork = Tables.Store.Fork();
         return new EntityMachine(fork, testClock) { _tables = new EntityTables(fork, Tables) { TestClock = testClock } };
     }
 

@@ -4,8 +4,9 @@ using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Entities.Tests.Scheduling;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -22,7 +23,7 @@ public sealed class StepCostTests
 
     public StepCostTests()
     {
-        _shard = new TestShard(EntityMachine.Definition.Version, store: new StateStore(_disk, count: 0, sizeBytes: 0));
+        _shard = TestHandoff.NewShard(group: 1, KeyRange.All, new StateStore(_disk, count: 0, sizeBytes: 0));
         CommitEach(() => TestShard.Setting(TestShard.Timer("due", TestShard.Start + 60_000)));
     }
 
@@ -78,6 +79,34 @@ public sealed class StepCostTests
         }
 
         Assert.Equal(["t/5000-alive", "t/last"], found);
+    }
+
+    [Fact]
+    public void A_split_and_a_merge_go_in_steps()
+    {
+        TestShard other = TestHandoff.NewShard(group: 2, range: null);
+
+        Move(new TestHandoff(_shard, other));
+        Assert.InRange(_shard.Machine.Tables.Catalog.Rows[0].Entities, Entities * 0.45, Entities * 0.55);
+
+        Move(new TestHandoff(other, _shard, id: 2));
+        Assert.Equal(Entities, _shard.Machine.Tables.Catalog.Rows[0].Timers);
+    }
+
+    private void Move(TestHandoff handoff)
+    {
+        foreach (Func<bool> step in new Func<bool>[] { handoff.Offer, handoff.CopyPage })
+        {
+            for (bool isDone = false; !isDone;)
+            {
+                WithinBudget(() => isDone = step());
+            }
+        }
+
+        WithinBudget(() => Assert.Equal(HandoffRefusal.None, handoff.Freeze()));
+        WithinBudget(() => Assert.Equal(HandoffRefusal.None, handoff.CarryParcel()));
+        WithinBudget(handoff.Release);
+        FinishJobs();
     }
 
     private void CommitEach(Func<Outcome> outcome)

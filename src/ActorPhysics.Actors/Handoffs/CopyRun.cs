@@ -15,6 +15,8 @@ namespace ActorPhysics.Actors.Handoffs;
 /// </summary>
 internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn terms) : ITimerTarget
 {
+    private const int PiecesPerPage = 4;
+
     private static readonly TimeSpan FollowEvery = TimeSpan.FromMilliseconds(50);
 
     private readonly List<Action> _waiting = [];
@@ -22,7 +24,7 @@ internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn term
     private ImmutableArray<NodeId> _sources = [];
     private TimerHandle? _timer;
     private int _source;
-    private int _pageBytes = courier.Bounds.PieceBytes;
+    private int _pageBytes = PiecesPerPage * courier.Bounds.PieceBytes;
     private int _failures;
     private long _copiedBytes;
 
@@ -92,7 +94,9 @@ internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn term
             hasCaughtUp ? ResponseOutcome.Ok : ResponseOutcome.Unavailable, $"{_copiedBytes} bytes are copied, while their shard serves them");
 
         // Pages grow while changes come faster than they leave. Only the walk is paced, since a copy must outrun the changes.
-        _pageBytes = page.ChangesLeft > 0 ? Math.Min(2 * _pageBytes, PageBuilder.MaxPageBytes) : Math.Max(_pageBytes / 4 * 3, courier.Bounds.PieceBytes);
+        _pageBytes = page.ChangesLeft > 0
+            ? Math.Min(2 * _pageBytes, PageBuilder.MaxPageBytes)
+            : Math.Max(_pageBytes / 4 * 3, PiecesPerPage * courier.Bounds.PieceBytes);
         MonotonicTime next = !page.To.WalkFrom.Equals(page.From.WalkFrom) ? courier.Pay((int)page.Seal.LengthBytes)
             : run.Taken is null && _waiting.Count == 0 ? courier.Loop.Now + FollowEvery
             : courier.Loop.Now;

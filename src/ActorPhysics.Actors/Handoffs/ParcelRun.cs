@@ -73,7 +73,8 @@ internal sealed class ParcelRun(HandoffCourier courier, GroupId taker, TakeIn te
         NodeId source = sources[_source % sources.Length];
         byte[] operation = ProtoEncoding.ToArray<ReadParcelOperation.Encoder, ReadParcelOperation>(
             new ReadParcelOperation(Terms.Id, _offset, courier.Bounds.PieceBytes));
-        courier.Requests.Ask(source, Terms.Giver.Group, RequestKind.ReadParcel, operation, CourierRetries.Patience, answer => PieceCame(source, answer));
+        courier.Requests.Ask(
+            source, Terms.Giver.Group, RequestKind.ReadParcel, operation, CourierRetries.Patience, answer => PieceCame(source, answer));
     }
 
     private void PieceCame(NodeId source, PeerAnswer answer)

@@ -87,7 +87,7 @@ internal abstract class Feature
     {
     }
 
-    /// <summary>Adds a row of a counted table to the feature's counts, or takes it away. A split and a merge so learn what stays and arrives.</summary>
+    /// <summary>Adds a row of a counted table to the feature's counts, or takes it away. A handoff so learns what stays and arrives.</summary>
     /// <param name="counts">May hold nothing but counts, so no other row can be read here.</param>
     /// <param name="change">1 or -1.</param>
     public virtual void Count(EntityTables counts, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int change)

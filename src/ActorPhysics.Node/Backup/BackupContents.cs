@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;

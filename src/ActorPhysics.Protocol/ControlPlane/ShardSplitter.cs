@@ -125,7 +125,9 @@ internal sealed class ShardSplitter(ControlDesk desk)
 
     /// <summary>A state in memory is written whole for each snapshot, so it stays small even if it could split at any size.</summary>
     private ByteSize LimitOf(Shard shard, SpaceRecord space) =>
-        CopiesAhead(shard) && space.Description.Settings.Storage == StateStorage.Disk && Policy.SplitCopyingAbove is { } limit ? limit : Policy.SplitAbove;
+        CopiesAhead(shard) && space.Description.Settings.Storage == StateStorage.Disk && Policy.SplitCopyingAbove is { } limit
+            ? limit
+            : Policy.SplitAbove;
 
     private bool CopiesAhead(Shard shard) => desk.SightOf(shard.Group)?.Report.Keys is { CopiesAhead: true };
 

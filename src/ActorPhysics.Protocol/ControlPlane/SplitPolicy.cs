@@ -23,6 +23,6 @@ internal sealed record SplitPolicy
     /// <summary>No node may have failed, started or stopped for so many planning periods. That keeps splits out of a deployment.</summary>
     public int CalmPeriods { get; init; } = 30;
 
-    /// <summary>A larger shard that cannot copy ahead is left to an operator, because its split pauses its nodes for a time that grows with it.</summary>
+    /// <summary>A larger shard that cannot copy ahead is left to an operator, because the pause of its split grows with it.</summary>
     public long LargestBytes => 2 * SplitAbove.Bytes;
 }

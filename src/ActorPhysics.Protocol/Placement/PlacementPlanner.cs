@@ -8,7 +8,8 @@ namespace ActorPhysics.Protocol.Placement;
 /// and of leadership. A function of its arguments alone: the same view yields the same plan.
 /// </summary>
 /// <remarks>
-/// Time: the number of members, and for each move the number of zones. Repair comes first, then surplus, drain, zones, balance of replicas, of bytes, of leaders; what is
+/// Time: the number of members, and for each move the number of zones. Repair comes first, then surplus, drain, zones, balance of replicas, of bytes,
+/// of leaders; what is
 /// less urgent is not begun while a limit holds something more urgent back. See docs/design/space.md for what is guaranteed.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -62,7 +62,8 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
         _hash.AppendData(BackupWriter.Magic);
         if (ReadNumber() is var version && version != Version)
         {
-            throw new InvalidDataException($"'{name}' is damaged or from a later release: its format is {version}, and this release reads {Version}.");
+            throw new InvalidDataException(
+                $"'{name}' is damaged or from a later release: its format is {version}, and this release reads {Version}.");
         }
 
         using var manifest = new MemoryStream();

@@ -14,7 +14,8 @@ internal sealed record BackupSections(string Name, BackupManifest Manifest, Func
     public static BackupSections OfFile(string path)
     {
         Dictionary<GroupId, (long Offset, long Length)> places = [];
-        BackupManifest manifest = BackupReader.ReadAll(path, (group, reader) => places[group.Id] = (reader.Position, reader.CopySection(Stream.Null)));
+        BackupManifest manifest = BackupReader.ReadAll(
+            path, (group, reader) => places[group.Id] = (reader.Position, reader.CopySection(Stream.Null)));
         DateTime written = File.GetLastWriteTimeUtc(path);
         return new BackupSections(path, manifest, group => new ChunkStream(ChunksAt(path, places[group].Offset, written), places[group].Length));
     }

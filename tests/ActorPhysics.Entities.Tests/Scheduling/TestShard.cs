@@ -6,6 +6,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
@@ -24,12 +25,13 @@ internal sealed class TestShard : INodeCapacity
     private Scheduler? _scheduler;
     private ulong _elapsedMs;
 
-    public TestShard(int version = EntityRequests.SchedulerVersion, ulong incarnation = 7, StateStore? store = null)
+    public TestShard(
+        int version = EntityRequests.SchedulerVersion, ulong incarnation = 7, StateStore? store = null, KeysAtBirth? keys = null, ulong group = 1)
     {
         StateMachineDefinition definition = store is null
             ? EntityMachine.Definition
             : new(EntityRequests.Name, EntityMachine.Definition.Version, () => new EntityMachine(store)) { VerifiesSnapshots = false };
-        State = new ReplicatedState(definition, new GroupId(1), SessionLimits.Default) { Incarnation = new GroupIncarnation(incarnation) };
+        State = new ReplicatedState(definition, new GroupId(group), SessionLimits.Default, keys) { Incarnation = new GroupIncarnation(incarnation) };
         Raise(version);
     }
 
@@ -86,6 +88,15 @@ internal sealed class TestShard : INodeCapacity
     /// <summary>A shard that starts from this one's backup.</summary>
     public TestShard Restore(ulong incarnation)
     {
+        TestShard restored = Restart();
+        restored.State.Incarnation = new GroupIncarnation(incarnation);
+        restored.State.BeginRestored(new ConfigEpoch(9), State.Incarnation);
+        return restored;
+    }
+
+    /// <summary>A replica that starts from this one's snapshot.</summary>
+    public TestShard Restart()
+    {
         using var bytes = new MemoryStream();
         using (ReplicatedStateCapture capture = State.Capture(default))
         {
@@ -94,8 +105,7 @@ internal sealed class TestShard : INodeCapacity
 
         bytes.Position = 0;
         var state = ReplicatedState.Restore(EntityMachine.Definition, bytes, out _);
-        state.Incarnation = new GroupIncarnation(incarnation);
-        state.BeginRestored(new ConfigEpoch(9), State.Incarnation);
+        state.Incarnation = State.Incarnation;
         return new TestShard(state, Now);
     }
 
@@ -122,12 +132,13 @@ internal sealed class TestShard : INodeCapacity
         return (Verdict)_results[default].Result[0];
     }
 
-    public void Apply(CommandKind kind, byte[] payload)
+    public byte[] Apply(CommandKind kind, byte[] payload)
     {
         var batch = new CommandBatchWriter();
         batch.Add(new CommandView { Kind = kind, Payload = payload });
-        var at = new Coordinate(new GroupId(1), ConfigEpoch.Founding, new LeaderEpoch(1), State.Applied.Index.Next);
+        var at = new Coordinate(State.Applied.Group, ConfigEpoch.Founding, new LeaderEpoch(1), State.Applied.Index.Next);
         State.ApplyCommands(at, new LogTime(Now), batch.Take(), _results);
+        return _results[default].Result.ToArray();
     }
 
     /// <summary>Moves the time on, and logs it.</summary>

@@ -156,11 +156,45 @@ public sealed class ShardSplitterTests : ControllerBench
         Assert.Null(Pass(2 * CalmPeriods));
     }
 
-    private void Begin(int nodes = 3)
+    [Theory]
+    [InlineData(StateStorage.Memory, 10 * Limit, false, 2UL)]
+    [InlineData(StateStorage.Disk, 10 * Limit, false, null)]
+    [InlineData(StateStorage.Disk, 1000 * Limit, false, 2UL)]
+    [InlineData(StateStorage.Disk, 1000 * Limit, true, null)]
+    public void A_shard_that_copies_ahead_splits_at_any_size_above_its_limit_once_it_has_purged(
+        StateStorage storage, long bytes, bool isPurging, ulong? chosen)
+    {
+        Begin(storage: storage);
+        _bytesByShard[2] = bytes;
+        ReportCopying(isPurging);
+
+        Assert.Equal(chosen, Pass(CalmPeriods)?.Shard.Value);
+        Assert.Empty(_controller.Waits());
+    }
+
+    [Fact]
+    public void Merged_shards_that_copy_ahead_split_again_only_for_their_size()
+    {
+        Begin(nodes: 5);
+        Decide(new MergeShards("orders", Map.Shards[0].Id));
+        FinishHandoff();
+        ReportCopying(isPurging: false);
+        Assert.Null(Pass(2 * CalmPeriods));
+
+        _bytesByShard[1] = Limit + 1;
+        Assert.Equal(1UL, Pass(CalmPeriods)?.Shard.Value);
+    }
+
+    private void ReportCopying(bool isPurging) => _edit = report => report with
+    {
+        Led = [.. report.Led.Select(group => group with { Keys = group.Keys! with { CopiesAhead = true, IsInTransit = isPurging } })],
+    };
+
+    private void Begin(int nodes = 3, StateStorage storage = StateStorage.Memory)
     {
         var splits = new SplitPolicy { Spaces = ["orders"], SplitAbove = new ByteSize(Limit), MostShards = 32, CalmPeriods = CalmPeriods };
-        _controller = new ConfigController(new ConfigPolicy { Plans = false, Splits = splits });
-        _state = Founding(new SpaceSettings { Name = "orders", Specification = "kv", InitialShards = 4 });
+        _controller = new ConfigController(new ConfigPolicy { Plans = false, Splits = splits with { SplitCopyingAbove = new(10 * Limit) } });
+        _state = Founding(new SpaceSettings { Name = "orders", Specification = "kv", InitialShards = 4, Storage = storage });
         _controller.Step(new OfficeTaken(_now, _state), Effects);
         for (ulong node = 4; node <= (ulong)nodes; node++)
         {

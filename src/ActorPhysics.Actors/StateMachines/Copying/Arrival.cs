@@ -48,7 +48,7 @@ internal sealed class Arrival(RowTransit transit)
             State.PartialPage = piece.Seal;
         }
 
-        byte[] key = transit.NoteKeyOf(piece.OffsetBytes);
+        byte[] key = transit.NoteKeyOf(State.PartialFrom + piece.OffsetBytes);
         State.PartialBytes += piece.Data.Length - (transit.Store.FindAny(key)?.Length ?? 0);
         transit.Store.Put(key, piece.Data.Span);
         if ((ulong)State.PartialBytes < piece.Seal.LengthBytes)
@@ -57,7 +57,7 @@ internal sealed class Arrival(RowTransit transit)
         }
 
         var page = new ArrayBufferWriter<byte>((int)State.PartialBytes);
-        for (StoreCursor stored = transit.NotesFrom(0); stored.MoveNext();)
+        for (StoreCursor stored = transit.NotesFrom(State.PartialFrom); stored.MoveNext();)
         {
             page.Write(stored.Value);
         }
@@ -69,7 +69,16 @@ internal sealed class Arrival(RowTransit transit)
     {
         if (State.PartialPage is not null)
         {
-            transit.Store.DeleteRange(transit.NoteKeyOf(0), transit.NoteKeyOf(long.MaxValue));
+            List<(byte[] Key, int Bytes)> pieces = [];
+            for (StoreCursor stored = transit.NotesFrom(State.PartialFrom); stored.MoveNext();)
+            {
+                pieces.Add((stored.Key.ToArray(), stored.Value.Length));
+            }
+
+            pieces.ForEach(piece => transit.Store.Remove(piece.Key, piece.Bytes));
+
+            // The next page gets other keys, so that no scan passes these on disk.
+            State.PartialFrom += (long)State.PartialPage.LengthBytes;
             State.PartialPage = null;
             State.PartialBytes = 0;
         }

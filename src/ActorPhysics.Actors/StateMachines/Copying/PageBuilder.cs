@@ -21,7 +21,7 @@ internal sealed class PageBuilder(RowTransit transit, int pageBytes)
     private int _bytes;
 
     // A large page is there to catch up, so it may also look at more rows.
-    private int _rowsLeft = transit.State.StepRows * (pageBytes < RowTransit.StepBytes ? 1 : 4);
+    private int _rowsLeft = transit.State.StepRows * (pageBytes < MaxPageBytes / 2 ? 2 : 4);
 
     /// <summary>The whole page as one piece. Null if this replica is behind the one that gave the position.</summary>
     public PagePiece? Read(CopyPosition from)

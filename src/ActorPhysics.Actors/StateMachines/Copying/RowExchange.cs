@@ -11,7 +11,7 @@ using Stage = ActorPhysics.Wire.Protos.Transit.Types.Stage;
 
 namespace ActorPhysics.Actors.StateMachines.Copying;
 
-/// <summary>Leads a machine's <see cref="RowTransit"/> through the stages of a handoff. The caller has checked each order against the ownership.</summary>
+/// <summary>Leads a <see cref="RowTransit"/> through the stages of a handoff. The caller has checked that each order may proceed.</summary>
 internal sealed class RowExchange(ICopyingMachine machine, VersionPart version)
 {
     private const string IsPurging = "the shard is deleting the rows of an earlier copy";

@@ -13,7 +13,7 @@ namespace ActorPhysics.Actors.StateMachines.Copying;
 internal sealed class RowTransit
 {
     /// <summary>A step ends with the row that reaches this size. It decides replicated state, so it cannot change.</summary>
-    public const int StepBytes = 1024 * 1024;
+    public const int StepBytes = 4 * 1024 * 1024;
 
     private IRowCounts? _counts;
     private bool _areCountsChanged;

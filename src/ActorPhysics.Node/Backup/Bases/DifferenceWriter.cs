@@ -25,7 +25,7 @@ internal enum DifferenceStep : byte
     End = 6,
 }
 
-/// <summary>Writes how a state differs from the one in the full base. Both have their rows in order, so it needs one pass and little memory.</summary>
+/// <summary>Writes how a state differs from the one in the full base. Both have their rows in order, so one pass will do.</summary>
 internal sealed class DifferenceWriter(BackupWriter output)
 {
     public const int StepBytes = 1 + sizeof(long);

@@ -49,7 +49,8 @@ internal sealed class StoredBase(ArchiveObjects archive, BaseName name, Archived
     public BackupManifest ReadManifest(bool checksAll)
     {
         using Stream bytes = PartReader.Open(archive, file);
-        using var reader = new BackupReader(bytes, name.ToString()) { Version = full is null ? BackupWriter.Version : BackupWriter.DifferentialVersion };
+        uint version = full is null ? BackupWriter.Version : BackupWriter.DifferentialVersion;
+        using var reader = new BackupReader(bytes, name.ToString()) { Version = version };
         BackupManifest manifest = reader.ReadManifest();
         if (checksAll || file.PartBytes == 0)
         {
@@ -89,7 +90,9 @@ internal sealed class StoredBase(ArchiveObjects archive, BaseName name, Archived
         {
             if (_recent.Find(each => each.Number == number && !each.Read.IsFaulted).Read is not { } read)
             {
-                read = number < file.Parts ? archive.ReadAsync(ArchiveNames.Part(file.Folder, (uint)number)) : Task.FromResult(file.Tail.ToByteArray());
+                read = number < file.Parts
+                    ? archive.ReadAsync(ArchiveNames.Part(file.Folder, (uint)number))
+                    : Task.FromResult(file.Tail.ToByteArray());
                 _recent.Add((number, read));
                 _recent.RemoveRange(0, Math.Max(0, _recent.Count - PartsAhead));
             }

@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Backup;
 

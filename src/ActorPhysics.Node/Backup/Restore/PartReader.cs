@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Wire.Backup;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
