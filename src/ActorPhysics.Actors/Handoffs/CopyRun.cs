@@ -91,7 +91,8 @@ internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn term
 
         _failures = 0;
         Progress = new CourierEnd(
-            hasCaughtUp ? ResponseOutcome.Ok : ResponseOutcome.Unavailable, $"{_copiedBytes} bytes are copied, while their shard serves them");
+            hasCaughtUp ? ResponseOutcome.Ok : ResponseOutcome.Unavailable,
+            $"the copy comes first, and the old shard still serves ({_copiedBytes} bytes so far)");
 
         // Pages grow while changes come faster than they leave. Only the walk is paced, since a copy must outrun the changes.
         _pageBytes = page.ChangesLeft > 0

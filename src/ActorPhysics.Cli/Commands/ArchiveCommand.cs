@@ -30,7 +30,8 @@ internal static class ArchiveCommand
             ArchiveTail tail = await ArchiveTail.ReadAsync(archive);
             if (tail.Bases.IsEmpty)
             {
-                throw new InvalidDataException($"The archive '{store.Location}' has no restore point.");
+                string reason = await archive.ListBasesAsync() is [] ? "" : " None of its bases is whole, and 'restore --verify' says why.";
+                throw new InvalidDataException($"The archive '{store.Location}' has no restore point.{reason}");
             }
 
             if (parsed.GetValue(takeOver))
@@ -47,7 +48,7 @@ internal static class ArchiveCommand
             }
             else
             {
-                Print(cluster, tail);
+                await PrintAsync(cluster, tail, archive);
             }
 
             return ExitCodes.Done;
@@ -80,7 +81,7 @@ internal static class ArchiveCommand
         }),
     };
 
-    private static void Print(string cluster, ArchiveTail tail)
+    private static async Task PrintAsync(string cluster, ArchiveTail tail, ArchiveObjects archive)
     {
         Console.WriteLine($"cluster: {cluster}");
         Console.WriteLine($"restores to times from {ArchiveTime.Text(tail.Bases[0].TakenAt)} to {ArchiveTime.Text(tail.Restorable)}");
@@ -92,6 +93,11 @@ internal static class ArchiveCommand
         foreach (BaseName each in tail.Bases)
         {
             Console.WriteLine($"base: {ArchiveTime.Text(each.TakenAt)}");
+            if (await archive.FindWholeAsync(each.ToString(), Wire.Protos.ArchivedBytes.Parser) is { } file
+                && BaseName.Parse(file.FullBase) is { } full)
+            {
+                Console.WriteLine($"  {file.Length:N0} bytes of differences from {ArchiveTime.Text(full.TakenAt)}");
+            }
         }
 
         if (tail.LastWhole?.Writer is { } writer)

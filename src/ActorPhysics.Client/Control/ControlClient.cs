@@ -366,10 +366,25 @@ public sealed class ControlClient(ActorPhysicsClient client)
         ArgumentOutOfRangeException.ThrowIfLessThan(shards, 1);
         for (int steps = 0; ; steps++)
         {
+            // Asked first, so that a step which ends in between shows in the map.
+            HandoffsAnswer pending = await run.AskAsync<HandoffsAnswer>(new AskHandoffs()).ConfigureAwait(false);
             SpaceAnswer answer = await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false);
             if (answer.Map is not { } map)
             {
                 return new ControlResult(ControlOutcome.Refused, answer.Summary is null ? $"there is no space '{space}'" : CausalSpaceRecord.LacksOrder(space));
+            }
+
+            // The step of an earlier call counts too.
+            if (pending.Handoffs.FirstOrDefault(each => each.Space == map.Space && each.Version > map.Version) is { } earlier)
+            {
+                if (run.IsOver)
+                {
+                    return new ControlResult(ControlOutcome.Conflict, $"timed out waiting; {earlier.Id} is still under way in '{space}'");
+                }
+
+                await run.ReportAsync($"{earlier.Id} is under way", WaitSubject.Handoff, earlier.Id.Value).ConfigureAwait(false);
+                await run.PauseAsync().ConfigureAwait(false);
+                continue;
             }
 
             run.Report($"{Count(map.Shards.Length, "shard")} in {map.Version}");
@@ -382,7 +397,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
             if (!end.IsSo)
             {
                 string rest = end.Outcome == ControlOutcome.UnderWay ? ". Only this step continues: repeat the call for the others" : "";
-                return end with { Detail = $"{end.Detail} ('{space}' had {Count(map.Shards.Length, "shard")} of {shards}){rest}" };
+                return end with { Detail = $"{end.Detail} ('{space}' had {Count(map.Shards.Length, "shard")}, not {shards}){rest}" };
             }
         }
     }

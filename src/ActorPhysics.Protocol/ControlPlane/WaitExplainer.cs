@@ -94,11 +94,12 @@ internal sealed class WaitExplainer(ControlDesk desk, PlacementPursuit placement
             _ when OutageOf(giver) is { } outage => $"{giver.Charter.Name}: {outage}",
             _ when OutageOf(taker) is { } outage => $"{taker.Charter.Name}: {outage}",
             _ when handoffs.AwaitsCopies(handoff) => $"{taker.Charter.Name} has fewer copies than its space promises",
+            HandoffStage.Founding when handoff.IsMerge => "the shards' leaders have yet to report",
             HandoffStage.Founding => $"{taker.Charter.Name} is starting",
             HandoffStage.Freezing => desk.Orders.FailureOf<OfferOrder>(giver.Group)
                 ?? desk.Orders.FailureOf<CopyOrder>(taker.Group)
                 ?? desk.Orders.FailureOf<HandOutOrder>(giver.Group)
-                ?? $"{giver.Charter.Name} is packing the keys",
+                ?? $"{giver.Charter.Name} is getting the keys ready",
             HandoffStage.Carrying => $"{taker.Charter.Name} is copying {handoff.Freeze!.LengthBytes} bytes{(desk.Orders.FailureOf<FetchOrder>(taker.Group) is { } last ? $" ({last})" : "")}",
             _ => desk.Orders.FailureOf<ReleaseOrder>(giver.Group) ?? $"{giver.Charter.Name} is dropping the keys",
         };

@@ -87,8 +87,8 @@ public sealed class DifferentialBaseTests : IDisposable
     private static async Task<HostCluster> StartFilledAsync(Host host)
     {
         HostCluster cluster = await new HostCluster(host, nodes: 1) { Machines = (_, machines) => machines.AddEntity<Wallet>("wallet") }.StartAsync();
-        await Parallel.ForAsync(
-            0, Wallets, async (id, _) => await cluster.EntitiesOf(1).Get<Wallet>($"w{id}").AskAsync(new Scramble(StateBytes: 5000, Seed: id)));
+        await Task.WhenAll(Enumerable.Range(0, Wallets)
+            .Select(async id => await cluster.EntitiesOf(1).Get<Wallet>($"w{id}").AskAsync(new Scramble(StateBytes: 5000, Seed: id))));
         return cluster;
     }
 

@@ -130,7 +130,7 @@ internal sealed class RowExchange(ICopyingMachine machine, VersionPart version)
         return new Protos.RowsTaken { Refusal = refusal ?? "", Position = PositionOf(order.Id), CopiedBytes = Transit.State.CopiedBytes };
     }
 
-    /// <summary>Whether the shard has every row that the parcel lacks. If the parcel has the rows itself, this deletes any that were copied.</summary>
+    /// <summary>Whether the shard has every row that the parcel lacks. For a parcel with rows, it deletes any that were copied.</summary>
     public bool PrepareFor(ParcelHeader parcel)
     {
         if (parcel.Copied is null)

@@ -111,7 +111,8 @@ internal sealed class StateExport : IDisposable
         {
             // A replica on disk closes its state when it is merged away, or discarded after a move. The client then takes a new cut.
             ResponseOutcome outcome = fault.GetBaseException() is ObjectDisposedException ? ResponseOutcome.Unavailable : ResponseOutcome.Refused;
-            _ports.Loop.Post(new Reply(this, 0, () => asker.Answer(outcome, $"{_name} cannot be backed up: {fault.Message}")));
+            string hint = outcome == ResponseOutcome.Unavailable ? " It may have been merged or moved meanwhile." : "";
+            _ports.Loop.Post(new Reply(this, 0, () => asker.Answer(outcome, $"{_name} cannot be backed up: {fault.Message}{hint}")));
         }
     }
 

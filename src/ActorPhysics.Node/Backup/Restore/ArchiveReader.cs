@@ -71,7 +71,8 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
                 : null;
             if (obstacle is null)
             {
-                return choice with { Warnings = [.. damage, .. choice.Warnings, .. ClockWarnings(bases, last, time), .. RivalWarnings()] };
+                IEnumerable<string> passed = damage.Select(fault => $"{fault} The base of {ArchiveTime.Text(start.TakenAt)} is used instead.");
+                return choice with { Warnings = [.. passed, .. choice.Warnings, .. ClockWarnings(bases, last, time), .. RivalWarnings()] };
             }
 
             refusal = Refusal(string.Join(' ', damage.Union([obstacle], StringComparer.Ordinal)), choice);
@@ -189,6 +190,8 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         }
         catch (InvalidDataException fault)
         {
+            // Differential bases share the damage of their full one.
+            damage.Remove(fault.Message);
             damage.Add(fault.Message);
             return null;
         }

@@ -22,6 +22,9 @@ public sealed class FanOutTests
         await using HostCluster cluster = await Customers.StartAsync(host, machines => machines.AddEntity<Mailbox>("mailbox"));
         await cluster.UntilEntitiesAreCurrentAsync();
         EntityClient entities = cluster.EntitiesOf(1);
+
+        // A list waits for every shard, and the command for none that is still being founded.
+        await entities.States<MailboxState>().ListAsync();
         await cluster.SucceedsAsync("outbox", "pause", "$timers");
         await Task.WhenAll(Enumerable.Range(0, lists).Select(i => entities.Get<Mailbox>($"list{i}").AskAsync(new Plan(readers))));
         await cluster.SucceedsAsync("outbox", "resume", "$timers");
