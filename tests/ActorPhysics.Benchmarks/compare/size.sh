@@ -132,13 +132,14 @@ step_bases() {
   figure "one order from the archive" "$(seconds_since "$began") s"
 
   load "warm-up" 64 $orders sleep "$WARMUP" >&2
-  local bases=$(ls "$data/archive/bases" | wc -l)
-  load "changes while bases follow one another" 64 $orders await_bases $((bases + 1))
+  load "changes while bases are written" 64 $orders sleep $((18 * SECS))
   usage "with the archive"
   settings=()
   stop
   rm -rf "$data/archive"
+  began=$(date +%s.%N)
   start_all
+  figure "all nodes killed under load, to ready" "$(seconds_since "$began") s"
 }
 
 step_deploy() {
