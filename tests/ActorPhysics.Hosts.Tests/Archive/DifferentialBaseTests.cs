@@ -14,10 +14,10 @@ public sealed class DifferentialBaseTests : IDisposable
 
     private static readonly ArchivePolicy Policy =
         new(TimeSpan.FromMilliseconds(100), BaseInterval: TimeSpan.FromMilliseconds(1), TimeSpan.FromDays(7))
-    {
-        PartBytes = 100_000,
-        MinDifferentialBytes = 0,
-    };
+        {
+            PartBytes = 100_000,
+            MinDifferentialBytes = 0,
+        };
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");
 
