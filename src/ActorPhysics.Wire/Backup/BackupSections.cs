@@ -13,10 +13,10 @@ internal sealed record BackupSections(string Name, BackupManifest Manifest, Func
     /// <exception cref="InvalidDataException">It is damaged.</exception>
     public static BackupSections OfFile(string path)
     {
+        DateTime written = File.Exists(path) ? File.GetLastWriteTimeUtc(path) : default;
         Dictionary<GroupId, (long Offset, long Length)> places = [];
         BackupManifest manifest = BackupReader.ReadAll(
             path, (group, reader) => places[group.Id] = (reader.Position, reader.CopySection(Stream.Null)));
-        DateTime written = File.GetLastWriteTimeUtc(path);
         return new BackupSections(path, manifest, group => new ChunkStream(ChunksAt(path, places[group].Offset, written), places[group].Length));
     }
 
