@@ -40,7 +40,7 @@ internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, Wa
             return;
         }
 
-        // A job is due at once, and would take every turn. The entries of others show that it has company.
+        // A job is due at once, and would take every turn. Entries that are not its own show that calls are waiting.
         if (due == default && clock.Now < _restsUntil && engine.Boundaries.Appended > _proposed.Index)
         {
             timer.FireWithin(_restsUntil - clock.Now);

@@ -101,7 +101,7 @@ internal sealed class Growth(ControlDesk desk, ReplicaCountGate gate)
         NodeRecord[] fit = [.. desk.State.Nodes.Values.Where(IsFit)];
         List<NodeId> chosen = [.. now.Members.Select(member => member.Node)];
 
-        // A member on a drained node keeps its seat, and needs company all the more.
+        // A member on a drained node keeps its seat, and its group still needs more voters.
         if (!chosen.TrueForAll(member => desk.IsFit(member) && (desk.Sight.IsWeightless(member) || desk.IsPresent(member))))
         {
             return null;

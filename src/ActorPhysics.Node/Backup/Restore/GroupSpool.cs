@@ -4,10 +4,8 @@ using ActorPhysics.Wire.Backup;
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
-/// 
 /// Puts each group's section together. Its entries go through one scratch file, because an archive has them by time, and its state stays in the
 /// archive until it is read. One thread writes it, and then any number may read.
-/// 
 /// </summary>
 internal sealed class GroupSpool(Stream scratch) : IDisposable
 {
