@@ -31,7 +31,10 @@ internal sealed class StateIndex : IndexedMember
 
         // A query finds a value under each of its stored names, and under its number.
         bool goesByNames = ordered is not null && IsDirect && ValueType.IsEnum && !ValueType.IsDefined(typeof(FlagsAttribute));
-        Meaning = Meanings.Of((goesByNames ? ["names"] : DescribeValues()).Select(values => $"{way} {code} {values}"));
+        Meaning = Meanings.Of(
+            from form in EarlierForms.Prepend(way)
+            from values in goesByNames ? ["names"] : DescribeValues()
+            select $"{form} {code} {values}");
         Spellings = goesByNames ? Meanings.Of(DescribeSpellings().Select(names => $"{way} spellings {names}")) : null;
 
         LegacyHash = legacyCode.Length == 0 ? null : Meanings.HashOf($"{way} {legacyCode} {DescribeValues().First()}");

@@ -39,7 +39,8 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
 
     private static bool IsGenerated(Type type) => type.Name.StartsWith('<');
 
-    private static int CountOf(StackBehaviour behaviour) => behaviour is StackBehaviour.Pop0 or StackBehaviour.Push0 ? 0 : behaviour.ToString().Split('_').Length;
+    public static int CountOf(StackBehaviour behaviour) =>
+        behaviour is StackBehaviour.Pop0 or StackBehaviour.Push0 ? 0 : behaviour.ToString().Split('_').Length;
 
     private static FlowValue[] Merge(IReadOnlyList<FlowValue> values, FlowValue[] others) =>
         values.Count == others.Length ? [.. values.Zip(others, (one, other) => one == other ? one : FlowValue.Join(one, other))] : others;

@@ -39,10 +39,16 @@ public abstract class IndexedMember
         string converters = LegacyCodeText.OfConverters(state, property, ValueType);
         HasConverter = converters.Length > 0;
         Description = new(
-            $"{StoredName} {(item is null ? "one" : "many")} {StoredTypes.NumbersOf(property.Member, state.Layout)} {steps}",
+            FormAt(steps),
             sources.Text,
             converters + string.Concat(classes.Select(each => LegacyCodeText.OfOwner(each, property))),
             IsLegacyCodeWhole: !sources.HasFurtherInputs);
+
+        // Code on the member's way may read others, which a step does change.
+        bool standsAlone = steps > 0 && sources.Text.Length == 0 && classes.Length == 1;
+        EarlierForms = standsAlone ? Array.ConvertAll(state.Steps.VersionsThatKeep(property), FormAt) : [];
+
+        string FormAt(int step) => $"{StoredName} {(item is null ? "one" : "many")} {StoredTypes.NumbersOf(property.Member, state.Layout)} {step}";
     }
 
     public string Name => _property.Member.Declaration!.Name;
@@ -56,6 +62,9 @@ public abstract class IndexedMember
 
     /// <summary>Whether the member's own JSON decides its value, with no migration step or other code of the user's on the way.</summary>
     protected bool IsDirect { get; }
+
+    /// <summary>The <see cref="Texts.Form"/> of the builds that lack only migration steps which leave this member as it is.</summary>
+    protected IReadOnlyList<string> EarlierForms { get; }
 
     protected Type DeclaredType => _property.Member.Type;
     protected bool IsCollection { get; }

@@ -16,6 +16,9 @@ internal sealed class MigrationSteps
     private readonly string _type;
     private readonly (int Number, Action<JsonObject> Run)[] _steps;
 
+    // For each step, the names that it uses.
+    private string[]?[]? _reached;
+
     private MigrationSteps(Type type, (int Number, Action<JsonObject> Run)[] steps)
     {
         _type = TypeShape.NameOf(type);
@@ -46,6 +49,17 @@ internal sealed class MigrationSteps
         }
 
         return new MigrationSteps(type, steps);
+    }
+
+    /// <summary>The earlier versions from which the remaining steps cannot reach a member, the latest first.</summary>
+    public int[] VersionsThatKeep(StoredProperty member)
+    {
+        _reached ??= Array.ConvertAll(_steps, step => StepReach.NamesIn(step.Run.Method));
+        string[] own = [member.Name, member.Member.Name, member.DeclaredName, .. member.FormerNames];
+        int keeping = Enumerable.Reverse(_reached).TakeWhile(names => names is not null && !Array.Exists(names, MayBeOwn)).Count();
+        return [.. Enumerable.Range(Latest - keeping, keeping).Reverse()];
+
+        bool MayBeOwn(string name) => name is ['$' or '#', ..] || Array.Exists(own, each => StoredProperty.AreAlike(each, name));
     }
 
     /// <summary>Runs the steps after <paramref name="version"/>.</summary>

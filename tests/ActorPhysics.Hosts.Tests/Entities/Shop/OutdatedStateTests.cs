@@ -19,6 +19,9 @@ public sealed class OutdatedStateTests
         await cluster.UntilEntitiesAreCurrentAsync();
         await Task.WhenAll(Enumerable.Range(0, 60).Select(i => cluster.EntitiesOf(1).Get<Holder<Whole>>($"{i}")
             .AskAsync(new Whole { Email = $"{i}@example.com", Name = i == 7 ? "Mononym" : "Anna Smith" })));
+
+        // A list waits for the transactions of the unique values. One that ended after the restart would add to the count below.
+        Assert.Equal(60, (await cluster.EntitiesOf(1).States<Whole>().ListAsync()).Items.Count);
         await cluster.StopAsync(1);
         isDeployed = true;
         await cluster.StartAsync(1);
@@ -43,6 +46,34 @@ public sealed class OutdatedStateTests
 
         // The earlier build cannot know what the step has done to the member.
         await Assert.ThrowsAsync<EntityException>(() => remote.States<Whole>("person").Where(person => person.Email == "other").ReadAsync());
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_step_on_other_members_costs_a_query_nothing_however_many_states_await_it(Host host)
+    {
+        bool isDeployed = false;
+        await using HostCluster cluster = await Customers.StartAsync(
+            host, machines => _ = isDeployed ? machines.AddEntity<Holder<Named>>("person") : machines.AddEntity<Holder<Whole>>("person"));
+        await cluster.UntilEntitiesAreCurrentAsync();
+
+        // These are too large to be sent beside a page, and the sweep can rewrite only one.
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(i => cluster.EntitiesOf(1).Get<Holder<Whole>>($"{i}")
+            .AskAsync(new Whole { Email = $"{i}@example.com", Name = i == 3 ? "Anna Smith" : new string('x', 100_000) })));
+        await cluster.StopAsync(1);
+        isDeployed = true;
+        await cluster.StartAsync(1);
+
+        var seen = new SeenIds();
+        await using ServiceProvider services = new ServiceCollection().AddSingleton<IEntityReadFilter>(seen).BuildServiceProvider();
+        EntityClient remote = EntityClient.Remote(await cluster.ConnectAsync(), services).WithTimeout(Customers.Patience);
+        EntityStates<Named> people = remote.States<Named>("person");
+        Assert.Equal("Smith", (await people.Where(person => person.Email == "3@example.com").ReadAsync()).Items["3"].Name);
+        Assert.Equal(["3"], (await people.FindAsync(person => person.Email, "3@example.com")).Items.Keys);
+        Assert.Equal(["3"], seen.Ids);
+        await Assert.ThrowsAsync<EntityException>(() => people.Where(person => person.Email == "7@example.com").ReadAsync());
+        await Assert.ThrowsAsync<RefusedException>(
+            () => cluster.EntitiesOf(1).Get<Holder<Named>>("new").AskAsync(new Named { Email = "7@example.com" }));
     }
 
     [Fact]
@@ -84,7 +115,22 @@ public sealed class OutdatedStateTests
         {
             json["lastName"] = ((string)json["name"]!).Split(' ')[1];
             json.Remove("name");
+
+            // This outdates the indexes on the address.
+            json["email"] = ((string)json["email"]!).Trim();
         }
+    }
+
+    [OrderedIndex(nameof(Email), IsUnique = true)]
+    public sealed class Named
+    {
+        [Indexed]
+        public string Email { get; set; } = "";
+
+        public string Name { get; set; } = "";
+
+        [MigrationStep(1)]
+        internal static void KeepLastName(JsonObject json) => json["name"] = ((string)json["name"]!).Split(' ')[1];
     }
 
     private sealed class SeenIds : IEntityReadFilter
