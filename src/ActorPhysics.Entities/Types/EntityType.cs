@@ -123,8 +123,7 @@ internal sealed class EntityType
     public object Read(string id, ByteString stored) => Naming(id, () => StateCodec.Decode(stored.Span)!);
 
     /// <exception cref="EntityException">This build cannot read the state without a loss.</exception>
-    public LoadedState Load(string id, ByteString stored, Func<object, ByteString?>? tryWrite = null) =>
-        Naming(id, () => new LoadedState(StateCodec, stored, tryWrite));
+    public LoadedState Load(string id, ByteString stored) => Naming(id, () => new LoadedState(StateCodec, stored));
 
     /// <summary>Returns what to store, or null if the state has not changed.</summary>
     public ByteString? Save(string id, LoadedState loaded, object state, bool evenIfUnchanged) =>
@@ -135,6 +134,12 @@ internal sealed class EntityType
     /// <exception cref="EntityException">This build cannot read the state, or not store it again.</exception>
     public ByteString Rewrite(string id, ByteString stored, bool mayKeepNested)
     {
+        ReadOnlySpan<byte> bare = StateStamp.Remove(stored.Span);
+        if (bare.Length <= StoredCodec.MaxValueBytes && Graph?.TryRead(bare) is not null)
+        {
+            return WithStamp(ByteString.CopyFrom(bare));
+        }
+
         LoadedState state = Load(id, stored);
         if (!mayKeepNested && state.ObstacleToChange is EntityException obstacle)
         {

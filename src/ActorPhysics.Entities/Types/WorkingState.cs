@@ -25,8 +25,10 @@ internal sealed class WorkingState
     {
         _type = type;
         _id = id;
-        Before = stored;
-        if (stored.Kept is not null && type.Graph!.TryCopy(stored.Kept, Json, out _objects) is { } copy)
+        Before = stored is { Kept: null, Bytes.IsEmpty: false }
+            ? stored with { Kept = type.Graph?.TryRead(StateStamp.Remove(stored.Bytes.Span)) }
+            : stored;
+        if (Before.Kept is { } kept && type.Graph!.TryCopy(kept, Json, out _objects) is { } copy)
         {
             Value = copy;
             return;
@@ -34,13 +36,13 @@ internal sealed class WorkingState
 
         Before = new StoredState(stored.Bytes);
         _objects = null;
-        _loaded = type.Load(id, stored.Bytes, stored.Bytes.IsEmpty ? null : WriteQuickly);
+        _loaded = type.Load(id, stored.Bytes);
         Value = _loaded.Value.Value;
     }
 
     public object Value { get; }
 
-    public StoredState Before { get; private set; }
+    public StoredState Before { get; }
 
     /// <summary>Returns what to store, or null if the state has not changed.</summary>
     /// <inheritdoc cref="LoadedState.Save"/>
@@ -65,16 +67,4 @@ internal sealed class WorkingState
 
     private ByteString Json() =>
         StateStamp.Remove(Before.Bytes.Span) is var json && json.Length == Before.Bytes.Length ? Before.Bytes : ByteString.CopyFrom(json);
-
-    /// <summary>Only bytes that this build would write again have a kept form: no member is unknown, absent or migrated.</summary>
-    private ByteString? WriteQuickly(object decoded)
-    {
-        if (_type.Graph?.TryKeep(decoded, before: null, ref _objects) is not { } kept || _type.Graph.TryWrite(kept) is not { } json || json != Json())
-        {
-            return null;
-        }
-
-        Before = Before with { Kept = kept };
-        return json;
-    }
 }

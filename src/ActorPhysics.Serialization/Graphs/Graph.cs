@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace ActorPhysics.Serialization;
 
 /// <summary>
-/// Copies, compares and writes the values of a type that is only data. A <em>kept</em> value is one that no user code has seen and nobody changes,
-/// so kept values share their unchanged parts. Thread-safe. See docs/design/call-path.md.
+/// Copies, compares, reads and writes the values of a type that is only data. A <em>kept</em> value is one that no user code has seen and nobody
+/// changes, so kept values share their unchanged parts. Thread-safe. See docs/design/call-path.md.
 /// </summary>
 internal abstract class Graph<T>
 {
@@ -17,6 +17,12 @@ internal abstract class Graph<T>
     /// <summary>Makes <paramref name="kept"/> equal to a handler's value, and returns whether it was so already.</summary>
     /// <param name="kept">The value that was kept in this place, or the default. It is replaced, and never changed.</param>
     public abstract bool Keep(T working, ref T kept, GraphWalk walk);
+
+    /// <summary>
+    /// Reads what <see cref="Write"/> has written, from its first token to its last. Other JSON may fail the walk, throw or give a wrong value, so
+    /// the result counts only if writing it gives the same bytes.
+    /// </summary>
+    public abstract T Read(ref Utf8JsonReader reader, GraphWalk walk);
 
     /// <summary>Writes the bytes that the stored form has for a kept value.</summary>
     public abstract void Write(Utf8JsonWriter writer, T kept, GraphWalk walk);

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text.Json;
 
 namespace ActorPhysics.Serialization;
 
@@ -39,6 +40,24 @@ public sealed class GraphWalk(int expectedObjects = 0)
     }
 
     internal void Leave() => _depth--;
+
+    /// <summary>Whether an object or array begins here. Anything else but null fails the walk.</summary>
+    internal bool Begins(ref Utf8JsonReader reader, JsonTokenType start)
+    {
+        HasFailed |= reader.TokenType != start && reader.TokenType != JsonTokenType.Null;
+        return reader.TokenType == start;
+    }
+
+    /// <summary>Moves to the next item or member. False at the end of the array or object, and after a failure.</summary>
+    internal bool MoveToNext(ref Utf8JsonReader reader) =>
+        !HasFailed && reader.Read() && reader.TokenType is not (JsonTokenType.EndArray or JsonTokenType.EndObject);
+
+    /// <summary>Moves to the value of the next member, which must have this name.</summary>
+    internal bool MoveToMember(ref Utf8JsonReader reader, JsonEncodedText name)
+    {
+        HasFailed = !(MoveToNext(ref reader) && reader.ValueSpan.SequenceEqual(name.EncodedUtf8Bytes) && reader.Read());
+        return !HasFailed;
+    }
 
     /// <param name="distinct">An earlier pass that met no object twice. Most handlers leave its objects in their places.</param>
     internal bool HasRepeats(GraphWalk? distinct)

@@ -66,6 +66,25 @@ internal sealed class DictionaryGraph<TKey, TValue>(ScalarGraph<TKey> keys, Grap
         return changed is null;
     }
 
+    public override Dictionary<TKey, TValue>? Read(ref Utf8JsonReader reader, GraphWalk walk)
+    {
+        Dictionary<TKey, TValue>? read = walk.Begins(ref reader, JsonTokenType.StartObject) ? [] : null;
+        while (read is not null && walk.MoveToNext(ref reader))
+        {
+            if (reader.ValueTextEquals(StoredCollection.ComparerName))
+            {
+                walk.HasFailed = true;
+                break;
+            }
+
+            TKey key = keys.ReadName(ref reader);
+            reader.Read();
+            read[key] = values.Read(ref reader, walk);
+        }
+
+        return read;
+    }
+
     public override void Write(Utf8JsonWriter writer, Dictionary<TKey, TValue>? kept, GraphWalk walk)
     {
         if (kept is null)
@@ -125,6 +144,17 @@ internal sealed class SetGraph<T>(ScalarGraph<T> items) : Graph<HashSet<T>?>
         }
 
         return false;
+    }
+
+    public override HashSet<T>? Read(ref Utf8JsonReader reader, GraphWalk walk)
+    {
+        HashSet<T>? read = walk.Begins(ref reader, JsonTokenType.StartArray) ? [] : null;
+        while (read is not null && walk.MoveToNext(ref reader))
+        {
+            read.Add(items.Read(ref reader, walk));
+        }
+
+        return read;
     }
 
     public override void Write(Utf8JsonWriter writer, HashSet<T>? kept, GraphWalk walk)

@@ -14,6 +14,8 @@ internal abstract class MemberGraph<TOwner>
     /// <param name="isNew">Whether <paramref name="kept"/> is this pass's own object. The first member that differs makes it so.</param>
     public abstract void Keep(ref TOwner working, ref TOwner kept, ref bool isNew, GraphWalk walk);
 
+    public abstract void Read(ref Utf8JsonReader reader, ref TOwner owner, GraphWalk walk);
+
     public abstract void Write(Utf8JsonWriter writer, ref TOwner kept, GraphWalk walk);
 }
 
@@ -40,6 +42,14 @@ internal sealed class MemberGraph<TOwner, TValue>(StoredProperty property, Graph
             kept = isNew ? kept : ObjectGraph<TOwner>.Clone(kept);
             isNew = true;
             _field(ref kept) = value;
+        }
+    }
+
+    public override void Read(ref Utf8JsonReader reader, ref TOwner owner, GraphWalk walk)
+    {
+        if (walk.MoveToMember(ref reader, _name))
+        {
+            _field(ref owner) = values.Read(ref reader, walk);
         }
     }
 

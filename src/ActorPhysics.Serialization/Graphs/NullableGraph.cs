@@ -17,6 +17,9 @@ internal sealed class NullableGraph<T>(Graph<T> inner) : Graph<T?>
         return isSame;
     }
 
+    public override T? Read(ref Utf8JsonReader reader, GraphWalk walk) =>
+        reader.TokenType == JsonTokenType.Null ? null : inner.Read(ref reader, walk);
+
     public override void Write(Utf8JsonWriter writer, T? kept, GraphWalk walk)
     {
         if (kept is { } value)

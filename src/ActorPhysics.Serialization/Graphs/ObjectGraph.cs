@@ -13,6 +13,7 @@ internal interface IObjectGraph
 internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
 {
     private readonly bool _hasIdentity = type.Shape.HasIdentity;
+    private readonly JsonEncodedText _versionName = JsonEncodedText.Encode(MigrationSteps.VersionName);
     private MemberGraph<T>[] _members = [];
     private MemberGraph<T>[] _mutableMembers = [];
     private bool _isImmutable;
@@ -82,6 +83,28 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
         return !isNew;
     }
 
+    public override T Read(ref Utf8JsonReader reader, GraphWalk walk)
+    {
+        if (!walk.Begins(ref reader, JsonTokenType.StartObject))
+        {
+            return default!;
+        }
+
+        if (type.Steps.Latest > 0 && walk.MoveToMember(ref reader, _versionName))
+        {
+            walk.HasFailed = reader.GetInt32() != type.Steps.Latest;
+        }
+
+        T value = typeof(T).IsValueType ? default! : (T)RuntimeHelpers.GetUninitializedObject(typeof(T));
+        foreach (MemberGraph<T> member in _members)
+        {
+            member.Read(ref reader, ref value, walk);
+        }
+
+        walk.HasFailed |= walk.MoveToNext(ref reader);
+        return value;
+    }
+
     public override void Write(Utf8JsonWriter writer, T kept, GraphWalk walk)
     {
         if (kept is null)
@@ -94,7 +117,7 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
         writer.WriteStartObject();
         if (type.Steps.Latest > 0)
         {
-            writer.WriteNumber(MigrationSteps.VersionName, type.Steps.Latest);
+            writer.WriteNumber(_versionName, type.Steps.Latest);
         }
 
         foreach (MemberGraph<T> member in _members)

@@ -35,6 +35,16 @@ internal sealed class ScalarGraph<T>(JsonSerializerOptions options) : Graph<T>
         return false;
     }
 
+    public override T Read(ref Utf8JsonReader reader, GraphWalk walk)
+    {
+        // These are the forms of a string with half a surrogate pair, and of a number that is not finite.
+        walk.HasFailed |= reader.TokenType == JsonTokenType.StartArray
+            || (reader.TokenType == JsonTokenType.String && (typeof(T) == typeof(double) || typeof(T) == typeof(float)));
+        return walk.HasFailed || reader.TokenType == JsonTokenType.Null ? default! : _converter.Read(ref reader, typeof(T), options)!;
+    }
+
+    public T ReadName(ref Utf8JsonReader reader) => _converter.ReadAsPropertyName(ref reader, typeof(T), options);
+
     public override void Write(Utf8JsonWriter writer, T kept, GraphWalk walk)
     {
         if (kept is null)

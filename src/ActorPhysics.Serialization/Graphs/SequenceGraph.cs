@@ -68,6 +68,24 @@ internal abstract class SequenceGraph<TSequence, TItem>(Graph<TItem> items) : Gr
         return !isNew;
     }
 
+    public override TSequence Read(ref Utf8JsonReader reader, GraphWalk walk)
+    {
+        if (!walk.Begins(ref reader, JsonTokenType.StartArray))
+        {
+            return default!;
+        }
+
+        List<TItem> read = [];
+        while (walk.MoveToNext(ref reader))
+        {
+            read.Add(items.Read(ref reader, walk));
+        }
+
+        TSequence sequence = Create(read.Count);
+        read.CopyTo(ItemsOf(sequence));
+        return sequence;
+    }
+
     public override void Write(Utf8JsonWriter writer, TSequence kept, GraphWalk walk)
     {
         if (kept is null)

@@ -15,6 +15,7 @@ public abstract class StateGraph(StoredCodec codec)
     private const int CheckEvery = 1024;
 
     private long _copies;
+    private long _reads;
     private long _writes;
     private volatile bool _isDistrusted;
 
@@ -26,6 +27,26 @@ public abstract class StateGraph(StoredCodec codec)
         RuntimeFeature.IsDynamicCodeSupported && new GraphCompiler(codec.Types).Compile(codec.Type, codec.Root) is { } root
             ? (StateGraph)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(codec.Type), codec, root)!
             : null;
+
+    /// <summary>Returns the kept form of stored JSON. Null unless this build would write it again byte for byte.</summary>
+    public object? TryRead(ReadOnlySpan<byte> json)
+    {
+        var walk = new GraphWalk();
+        if (_isDistrusted || TryParse(json, walk) is not { } parsed)
+        {
+            return null;
+        }
+
+        // This finds the values that need the general way.
+        object kept = Keep(parsed, before: null, walk);
+        if (walk.HasFailed || TryWrite(kept) is not { } written || !json.SequenceEqual(written.Span))
+        {
+            return null;
+        }
+
+        _isDistrusted = _isDistrusted || (IsSampled(ref _reads) && !IsFaithful(written, kept, parsed));
+        return _isDistrusted ? null : kept;
+    }
 
     /// <summary>Returns a state for a handler; null if it must be decoded.</summary>
     /// <param name="json">Gives the stored bytes of <paramref name="kept"/>.</param>
@@ -86,10 +107,26 @@ public abstract class StateGraph(StoredCodec codec)
 
     protected abstract object Keep(object working, object? before, GraphWalk walk);
 
+    private protected abstract object? Read(ref Utf8JsonReader reader, GraphWalk walk);
+
     protected abstract void Write(Utf8JsonWriter writer, object kept, GraphWalk walk);
 
     private static bool IsSampled(ref long count) =>
         Interlocked.Increment(ref count) is var number && (number <= FirstChecks || number % CheckEvery == 0);
+
+    private object? TryParse(ReadOnlySpan<byte> json, GraphWalk walk)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(json);
+            return reader.Read() && Read(ref reader, walk) is { } parsed && !walk.HasFailed ? parsed : null;
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            // The general way says what is wrong.
+            return null;
+        }
+    }
 
     private bool IsFaithful(ByteString json, object kept, object working)
     {
@@ -115,6 +152,8 @@ public abstract class StateGraph(StoredCodec codec)
             root.Keep((T)working, ref kept, walk);
             return kept;
         }
+
+        private protected override object? Read(ref Utf8JsonReader reader, GraphWalk walk) => root.Read(ref reader, walk);
 
         protected override void Write(Utf8JsonWriter writer, object kept, GraphWalk walk) => root.Write(writer, (T)kept, walk);
     }

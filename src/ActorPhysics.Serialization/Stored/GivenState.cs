@@ -13,12 +13,19 @@ public sealed class GivenState(StoredCodec codec, int? form)
 
     /// <summary>The JSON with the trailer under which it is read.</summary>
     /// <param name="before">The entity's present state.</param>
-    public ByteString WithTrailer(ByteString json, ByteString before) => ByteString.CopyFrom([.. json.Span, .. TrailerOf(json, before).ToBytes()]);
+    public ByteString WithTrailer(ByteString json, ByteString before) =>
+        TrailerOf(json, before).ToBytes() is [_, ..] trailer ? ByteString.CopyFrom([.. json.Span, .. trailer]) : json;
 
     /// <param name="converts">Whether the operator accepts that the state is stored otherwise than it is given.</param>
     /// <returns>Why the state is refused; null if it is not.</returns>
     public string? TryStore(ByteString given, bool converts, out ByteString stored)
     {
+        if (given.Length <= StoredCodec.MaxValueBytes && !MayHaveStrayNull(given.Span) && codec.Graph?.TryRead(given.Span) is not null)
+        {
+            stored = given;
+            return null;
+        }
+
         stored = codec.Encode(codec.Decode(given.Span, out ReadContext reading, IsByHand));
         return reading switch
         {
@@ -85,7 +92,9 @@ public sealed class GivenState(StoredCodec codec, int? form)
 
     /// <summary>Spares most lines of an import the comparison of their members. The trailers are white space.</summary>
     private bool IsStoredAsGiven(ReadOnlySpan<byte> given, ReadOnlySpan<byte> stored) =>
-        given.TrimEnd(" \t\r\n"u8).SequenceEqual(stored.TrimEnd(" \t\r\n"u8)) && !(IsByHand && given.IndexOf("null"u8) >= 0);
+        given.TrimEnd(" \t\r\n"u8).SequenceEqual(stored.TrimEnd(" \t\r\n"u8)) && !MayHaveStrayNull(given);
+
+    private bool MayHaveStrayNull(ReadOnlySpan<byte> given) => IsByHand && given.IndexOf("null"u8) >= 0;
 
     private string? FindChange(JsonElement given, JsonElement stored)
     {

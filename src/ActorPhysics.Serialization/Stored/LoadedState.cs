@@ -18,15 +18,14 @@ public readonly struct LoadedState
     private readonly ByteString _asLoaded;
 
     /// <param name="stored">Empty for an entity that does not exist.</param>
-    /// <param name="tryWrite">May know a quicker way to the JSON of the decoded state.</param>
     /// <exception cref="Exception">The state cannot be read without a loss.</exception>
-    public LoadedState(StoredCodec codec, ByteString stored, Func<object, ByteString?>? tryWrite = null)
+    public LoadedState(StoredCodec codec, ByteString stored)
     {
         _codec = codec;
         _stored = stored;
         _asLoaded = ByteString.Empty;
         Value = Load(out _reading);
-        _asLoaded = tryWrite?.Invoke(Value) ?? Write(Value).Json;
+        _asLoaded = Write(Value).Json;
     }
 
     public object Value { get; } = null!;

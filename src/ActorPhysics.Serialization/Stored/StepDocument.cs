@@ -15,6 +15,7 @@ internal sealed class StepDocument
     // For a collection that the step replaces by a new one.
     private readonly Dictionary<(string Path, JsonValueKind Kind), JsonObject> _wrappersByPlace = [];
     private readonly Dictionary<int, JsonNode> _shared = [];
+    private readonly bool _hasMetadata;
 
     public StepDocument(JsonElement stored)
     {
@@ -31,7 +32,12 @@ internal sealed class StepDocument
             }
         }
 
-        Unwrap(Json);
+        // A walk makes nodes of all that the step does not touch, which takes longer than the rest of the migration.
+        _hasMetadata = MayHaveMetadata(stored);
+        if (_hasMetadata)
+        {
+            Unwrap(Json);
+        }
     }
 
     public JsonObject Json { get; } = [];
@@ -39,7 +45,11 @@ internal sealed class StepDocument
     /// <exception cref="InvalidOperationException">The step has changed only one occurrence of a shared object.</exception>
     public JsonElement ToStored()
     {
-        Wrap(Json);
+        if (_hasMetadata)
+        {
+            Wrap(Json);
+        }
+
         foreach ((string name, JsonNode? value) in _defaults)
         {
             if (Json[name] == value && Json.Remove(name))
@@ -49,6 +59,13 @@ internal sealed class StepDocument
         }
 
         return JsonSerializer.SerializeToElement(Json, PayloadOptions.ForEntities.Lenient);
+    }
+
+    /// <summary>Whether it may have wrappers of collections, or shared objects. Their marks may be escaped in JSON that was typed.</summary>
+    private static bool MayHaveMetadata(JsonElement stored)
+    {
+        ReadOnlySpan<byte> json = JsonMarshal.GetRawUtf8Value(stored);
+        return json.IndexOf("\"$comparer\""u8) >= 0 || json.IndexOf("\"#\""u8) >= 0 || json.IndexOf("\"\\u002"u8) >= 0;
     }
 
     private static JsonNode[] ChildrenOf(JsonNode node) =>

@@ -71,6 +71,12 @@ public sealed class StateGraphTests
                 Assert.Equal(expected?.ToStringUtf8(), changed?.Bytes.ToStringUtf8());
                 stored = changed ?? working.Before;
                 quick += stored.Kept is null ? 0 : 1;
+                if (stored.Kept is not null && random.Next(2) == 0)
+                {
+                    // The state has left the cache, and is read again.
+                    stored = stored with { Kept = type.Graph!.TryRead(stored.Bytes.Span) };
+                    Assert.NotNull(stored.Kept);
+                }
 
                 // Whoever still has the handler's objects.
                 Edits[random.Next(Edits.Length)]((Shop)working.Value, random);
@@ -123,6 +129,25 @@ public sealed class StateGraphTests
 
         Assert.Equal(1, ((Counter)working.Value).Count);
         Assert.True(type.Graph!.IsDistrusted);
+    }
+
+    [Theory]
+    [InlineData("""{"name":"a","count":1,"next":null}""", true)]
+    [InlineData("""{"name":"a","count":1}""", false)]
+    [InlineData("""{"name":"a","count":1,"next":null,"added":2}""", false)]
+    [InlineData("""{"count":1,"name":"a","next":null}""", false)]
+    [InlineData("""{"name":"a","count":null,"next":null}""", false)]
+    [InlineData("""{"name":"a","count":"1","next":null}""", false)]
+    [InlineData("""{"name":"a","count":1,"next":[]}""", false)]
+    [InlineData("""{"name":"a","count":1,"next":null} 1""", false)]
+    [InlineData("""{"name":"a","count":1,"next":""", false)]
+    [InlineData("null", false)]
+    public void Only_json_that_this_build_would_write_is_read_the_quick_way(string json, bool isQuick)
+    {
+        StateGraph graph = TypeOf<Line>().Graph!;
+
+        Assert.Equal(isQuick, graph.TryRead(ByteString.CopyFromUtf8(json).Span) is Line);
+        Assert.False(graph.IsDistrusted);
     }
 
     [Theory]
