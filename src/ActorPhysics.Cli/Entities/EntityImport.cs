@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
@@ -8,12 +10,16 @@ namespace ActorPhysics.Cli.Entities;
 /// <summary>Puts the entities of a JSON Lines file, each by itself. A bad line is named, and the others go on.</summary>
 internal sealed class EntityImport(EntityRepairer repairer)
 {
-    private const int LinesAtOnce = 64;
+    // Many lines share each log entry and each fsync. The application's calls queue behind them, so their bytes are bounded too.
+    private const int LinesAtOnce = 256;
+    private const int BytesAtOnce = 1024 * 1024;
     private const int LinesPerReport = 10_000;
 
-    // As its bytes read in Latin-1.
-    private const string ByteOrderMark = "\u00ef\u00bb\u00bf";
+    private readonly long _began = Stopwatch.GetTimestamp();
 
+    // Oldest first, each with its size and with the file's position after it.
+    private readonly Queue<(Task Put, long Number, int Bytes, long Position)> _underWay = [];
+    private int _bytesUnderWay;
     private long _changed;
     private long _unchanged;
     private long _bad;
@@ -23,33 +29,74 @@ internal sealed class EntityImport(EntityRepairer repairer)
     /// <exception cref="RequestException">The cluster did not answer, or refuses all repairs.</exception>
     public async Task<bool> RunAsync(Stream file, CancellationToken cancellation)
     {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        long fileBytes = file.CanSeek ? file.Length : 0;
+        var lines = new ByteLines(file);
         try
         {
-            var options = new ParallelOptions { MaxDegreeOfParallelism = LinesAtOnce, CancellationToken = cancellation };
-            await Parallel.ForEachAsync(ReadLines(file), options, (each, stop) => PutAsync(each.Number, each.Line, stop));
+            foreach ((long number, EntityLine line) in ReadLines(lines))
+            {
+                cancellation.ThrowIfCancellationRequested();
+                _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.State.Length, lines.Position));
+                _bytesUnderWay += line.State.Length;
+                while (_underWay.Count >= LinesAtOnce || _bytesUnderWay >= BytesAtOnce)
+                {
+                    await AwaitOldestAsync(fileBytes);
+                }
+            }
+
+            while (_underWay.Count > 0)
+            {
+                await AwaitOldestAsync(fileBytes);
+            }
+
             return _bad == 0;
         }
         finally
         {
+            await stop.CancelAsync();
+            await Task.WhenAll(_underWay.Select(each => each.Put)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
         }
     }
 
-    private IEnumerable<(long Number, EntityLine Line)> ReadLines(Stream file)
+    /// <param name="fileBytes">0 if the size is unknown.</param>
+    private async ValueTask AwaitOldestAsync(long fileBytes)
     {
-        // Latin-1 keeps every byte, so that the line which is not UTF-8 can be named.
-        using var reader = new StreamReader(file, Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
-        Dictionary<ByteString, long> firstLines = [];
-        for (long number = 1; reader.ReadLine() is { } text; number++)
+        (Task put, long number, int bytes, long position) = _underWay.Dequeue();
+        _bytesUnderWay -= bytes;
+        try
         {
-            text = text.StartsWith(ByteOrderMark, StringComparison.Ordinal) ? text[ByteOrderMark.Length..] : text;
-            if (number == 1 && text.TrimStart() is not ([] or ['{', not '\0', ..]))
+            await put;
+        }
+        catch (RequestException)
+        {
+            await Console.Error.WriteLineAsync($"the import stops at line {number}; lines near it may be applied without being counted");
+            throw;
+        }
+
+        if (++_ended % LinesPerReport == 0)
+        {
+            double rate = position / 1e6 / Stopwatch.GetElapsedTime(_began).TotalSeconds;
+            string share = fileBytes > 0 ? $" ({100 * position / fileBytes}%)" : "";
+            await Console.Error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{_ended} lines done{share}, {rate:0.0} MB a second"));
+        }
+    }
+
+    private IEnumerable<(long Number, EntityLine Line)> ReadLines(ByteLines lines)
+    {
+        Dictionary<ByteString, long> firstLines = [];
+        for (long number = 1; lines.TryRead(out ReadOnlyMemory<byte> text); number++)
+        {
+            text = text.Span.StartsWith(Encoding.UTF8.Preamble) ? text[Encoding.UTF8.Preamble.Length..] : text;
+            ReadOnlySpan<byte> trimmed = text.Span[Ascii.TrimStart(text.Span)];
+            if (number == 1 && trimmed is not ([] or [(byte)'{', not 0, ..]))
             {
                 throw new FormatException(
                     "the file must have one JSON object on each line, in UTF-8; this one may be an array, indented, or in UTF-16");
             }
 
-            if (string.IsNullOrWhiteSpace(text) || TryRead(number, text) is not { } line)
+            if (trimmed.IsEmpty || TryRead(number, text) is not { } line)
             {
                 continue;
             }
@@ -65,11 +112,11 @@ internal sealed class EntityImport(EntityRepairer repairer)
         }
     }
 
-    private EntityLine? TryRead(long number, string text)
+    private EntityLine? TryRead(long number, ReadOnlyMemory<byte> text)
     {
         try
         {
-            return EntityLine.Read(Encoding.Latin1.GetBytes(text));
+            return EntityLine.Read(text);
         }
         catch (Exception fault) when (fault is FormatException or EntityException)
         {
@@ -78,7 +125,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
         }
     }
 
-    private async ValueTask PutAsync(long number, EntityLine line, CancellationToken cancellation)
+    private async Task PutAsync(long number, EntityLine line, CancellationToken cancellation)
     {
         try
         {
@@ -92,16 +139,6 @@ internal sealed class EntityImport(EntityRepairer repairer)
         catch (Exception fault) when (fault is RefusedException or EntityException)
         {
             Refuse(number, $"{line.Key.ToStringUtf8()}: {fault.Message}");
-        }
-        catch (RequestException)
-        {
-            await Console.Error.WriteLineAsync($"the import stops at line {number}; lines near it may be applied without being counted");
-            throw;
-        }
-
-        if (Interlocked.Increment(ref _ended) is var ended && ended % LinesPerReport == 0)
-        {
-            await Console.Error.WriteLineAsync($"{ended} lines done");
         }
     }
 

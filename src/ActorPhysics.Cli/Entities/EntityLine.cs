@@ -37,9 +37,10 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
 
     /// <exception cref="FormatException">The bytes are no such line.</exception>
     /// <exception cref="ActorPhysics.Entities.EntityException">The type or id is malformed.</exception>
-    public static EntityLine Read(ReadOnlySpan<byte> line)
+    public static EntityLine Read(ReadOnlyMemory<byte> line)
     {
-        JsonElement json = Parse(line);
+        using JsonDocument document = Parse(line);
+        JsonElement json = document.RootElement;
         if (json.ValueKind != JsonValueKind.Object)
         {
             throw new FormatException("It is no JSON object.");
@@ -67,7 +68,11 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         string.IsNullOrEmpty(start) ? ByteString.CopyFromUtf8($"{RequireType(type)}/") : KeyOf(type, start);
 
     /// <exception cref="FormatException">The text is no state.</exception>
-    public static ByteString ParseState(string json) => StateOf(Parse(Encoding.UTF8.GetBytes(json)));
+    public static ByteString ParseState(string json)
+    {
+        using JsonDocument document = Parse(Encoding.UTF8.GetBytes(json));
+        return StateOf(document.RootElement);
+    }
 
     /// <exception cref="FormatException">The text is no version.</exception>
     public static ulong ParseVersion(string text) =>
@@ -79,11 +84,11 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         ? name
         : throw new FormatException($"'{type}' is no name of an entity type.");
 
-    private static JsonElement Parse(ReadOnlySpan<byte> json)
+    private static JsonDocument Parse(ReadOnlyMemory<byte> json)
     {
         try
         {
-            return Utf8.IsValid(json) ? JsonElement.Parse(json, GivenState.JsonOptions) : throw new FormatException("It is not UTF-8.");
+            return Utf8.IsValid(json.Span) ? JsonDocument.Parse(json, GivenState.JsonOptions) : throw new FormatException("It is not UTF-8.");
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {
@@ -131,6 +136,11 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>JSON has these bytes only as white space, to which the stored form gives a meaning.</summary>
     private static ReadOnlySpan<byte> OnOneLine(ReadOnlySpan<byte> json)
     {
+        if (!json.ContainsAny("\t\r\n"u8))
+        {
+            return json;
+        }
+
         var line = new ArrayBufferWriter<byte>(json.Length + 1);
         foreach (Range piece in json.SplitAny("\t\r\n"u8))
         {

@@ -45,7 +45,12 @@ internal sealed class EntityRows(EntityTables tables)
                 row.ClearEdits();
             }
         }
-        else if (row.HasEdits && StatePatch.TryCreate(BaseOf(entity).Span, row.State.Span, row.State.Length / BytesPerEditedByte) is { } edits)
+        else if (!row.HasEdits)
+        {
+            tables.Store.Add(BaseKeyOf(entity), row.State.Span);
+            row.Edits = ByteString.Empty;
+        }
+        else if (StatePatch.TryCreate(BaseOf(entity).Span, row.State.Span, row.State.Length / BytesPerEditedByte) is { } edits)
         {
             row.Edits = UnsafeByteOperations.UnsafeWrap(edits);
         }
