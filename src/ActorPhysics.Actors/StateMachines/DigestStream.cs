@@ -5,8 +5,13 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <summary>Hashes and counts what is written, however it is divided into calls.</summary>
 internal sealed class DigestStream(CancellationToken cancellation) : ForwardStream(FileAccess.Write)
 {
+    private const int BytesBetweenRests = 4 * 1024 * 1024;
+
     private readonly XxHash3 _hash = new();
     private long _length;
+
+    /// <summary>Called every few megabytes, to leave the processor and the disk to others.</summary>
+    public Action? Rest { get; init; }
 
     public ulong Digest => _hash.GetCurrentHashAsUInt64();
     public override long Length => _length;
@@ -17,5 +22,9 @@ internal sealed class DigestStream(CancellationToken cancellation) : ForwardStre
         cancellation.ThrowIfCancellationRequested();
         _hash.Append(buffer);
         _length += buffer.Length;
+        if (_length % BytesBetweenRests < buffer.Length)
+        {
+            Rest?.Invoke();
+        }
     }
 }

@@ -122,12 +122,12 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
         }
     }
 
-    private static ContentDigest? Hash(SnapshotVerifier verifier, StateContent content, IStateCapture capture, CancellationToken cancellation)
+    private ContentDigest? Hash(SnapshotVerifier verifier, StateContent content, IStateCapture capture, CancellationToken cancellation)
     {
         using (capture)
         {
             using CaptureScope scope = verifier.Enter();
-            return content.DigestOf(capture, cancellation);
+            return content.DigestOf(capture, cancellation, node.Audit.Rest);
         }
     }
 

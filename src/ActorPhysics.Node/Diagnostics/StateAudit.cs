@@ -69,6 +69,9 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
         }
     }
 
+    /// <summary>For the work of <see cref="TryRunAside"/>. All replicas of a group hash at the same time, so clients would feel it.</summary>
+    public void Rest() => _worker?.Rest();
+
     public void TimerFired(TimerHandle timer, ulong tag)
     {
         Start();

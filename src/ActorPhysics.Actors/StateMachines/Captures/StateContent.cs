@@ -48,12 +48,13 @@ internal sealed class StateContent
     public static StateContent Of(IReplicatedStateMachine machine) =>
         ByType.GetOrAdd(IWrapper.InstanceOf(machine).GetType(), _ => new StateContent(machine));
 
+    /// <param name="rest">See <see cref="DigestStream.Rest"/>.</param>
     /// <returns>Null if equal states may be captured differently.</returns>
-    public ContentDigest? DigestOf(IStateCapture capture, CancellationToken cancellation)
+    public ContentDigest? DigestOf(IStateCapture capture, CancellationToken cancellation, Action? rest = null)
     {
         if (_isCanonical || capture is FailedCapture)
         {
-            using var output = new DigestStream(cancellation);
+            using var output = new DigestStream(cancellation) { Rest = rest };
             capture.WriteTo(output);
             return new(output.Digest, _build, output.Length);
         }
