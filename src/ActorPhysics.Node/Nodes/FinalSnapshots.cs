@@ -7,7 +7,10 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <param name="Take">Null if the replica has stopped.</param>
 internal sealed record FinalSnapshotOffer(ReplicatedState State, long StateBytes, LogIndex SnapshotThrough, Action<StopMail>? Take);
 
-/// <summary>The last step of an orderly stop: each replica of an application's machine takes a snapshot, so that the next build has no commands to replay.</summary>
+/// <summary>
+/// The last step of an orderly stop: each replica of an application's machine takes a snapshot, so that the next build has no commands to replay.
+/// So does each with its state on disk, where a checkpoint is cheap and a replay is slow.
+/// </summary>
 internal static class FinalSnapshots
 {
     /// <summary>Ends within <c>snapshots.stop-timeout</c>, also if a machine blocks the loop.</summary>
@@ -53,7 +56,8 @@ internal static class FinalSnapshots
 
         // One worker writes them in turn, and a large state must not use up the time of many small ones.
         foreach ((string name, FinalSnapshotOffer? offer) in node.AllReplicas().Select(replica => (replica.Name, Offer: replica.FinalSnapshot))
-            .Where(each => each.Offer is { State: { IsLogOnly: false, Definition.IsBuiltIn: false } }).OrderBy(each => each.Offer!.StateBytes))
+            .Where(each => each.Offer is { State: { IsLogOnly: false, Definition: { IsBuiltIn: false } or { Disk: not null } } })
+            .OrderBy(each => each.Offer!.State.Definition.IsBuiltIn).ThenBy(each => each.Offer!.StateBytes))
         {
             var mail = new StopMail(timeout);
             orders.Add(new Order(name, offer!.SnapshotThrough.Value, offer.Take is null ? Task.FromResult<string?>("the replica has stopped") : mail.Outcome.Task));
