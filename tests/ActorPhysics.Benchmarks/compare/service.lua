@@ -1,7 +1,7 @@
 -- The load of service.sh: wrk --threads 1 --script service.lua URL -- SYSTEM OPERATION ACCOUNTS SEED. Each write moves one cent or adds one item.
 local json = { ["Content-Type"] = "application/json" }
 local operations = {}
-local is_restate, accounts, chosen, worker
+local is_restate, accounts, chosen, worker, seed
 sent = 0
 
 function operations.deposits(id)
@@ -28,13 +28,15 @@ for _, lines in ipairs({ 1, 50, 500 }) do
   operations["changes-" .. lines] = function(id) return wrk.format("POST", "/orders/" .. lines .. "/" .. id, nil, "") end
   operations["totals-" .. lines] = function(id) return wrk.format("GET", "/orders/" .. lines .. "/" .. id) end
 end
+operations["new-50"] = function() return wrk.format("POST", "/orders/50/" .. seed .. "-" .. sent, nil, "") end
 operations["watched-1"] = operations["changes-1"]
 
 function setup(thread) worker = thread end
 
 function init(arguments)
   is_restate, chosen, accounts = arguments[1] == "restate", operations[arguments[2]], tonumber(arguments[3])
-  math.randomseed(tonumber(arguments[4]))
+  seed = tonumber(arguments[4])
+  math.randomseed(seed)
 end
 
 function request()

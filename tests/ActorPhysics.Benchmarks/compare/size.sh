@@ -12,7 +12,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/postgres.sh"
 . "$here/service-systems.sh"
 : "${MB:=4000}" "${NODES:=3}" "${STEPS=split restart replace bases deploy orleans}" "${AUTO_SPLIT:=false}" "${SECS:=20}" "${WARMUP:=40}" "${BUILD:=yes}"
-builds=$repository/artifacts/service url=http://127.0.0.1:5101 system=entity small=8000 failed=0
+builds=$repository/artifacts/service url=http://127.0.0.1:5101 system=entity small=8000 failed=0 added=0 perhaps_added=0
 build=entity settings=()
 
 refuse() { tell "$*"; sed -n '2,8s/^# //p' "$0" >&2; exit 2; }
@@ -29,20 +29,28 @@ check_input() {
   [ "$free" -ge $needed ] || refuse "this needs $needed MB of free disk, and ${TMPDIR:-/tmp} has $free"
 }
 
-# The next version of the service has an index and a migration step.
+# The next version of the service has an index, and the one after it also a migration step.
+build_version() { # name, the line for the order's items
+  mkdir -p "$builds/$1"
+  cp -r "$builds/entity"/{*.*,Properties} "$builds/$1"
+  replace "$builds/$1/Orders.cs" 'public long Items { get; set; }' "$2"
+  publish_template "$1"
+}
 build_next() {
-  mkdir -p "$builds/entity-next"
-  cp -r "$builds/entity"/{*.*,Properties} "$builds/entity-next"
-  replace "$builds/entity-next/Orders.cs" 'public long Items { get; set; }' '[Indexed] public long Items { get; set; }
+  local indexed='[Indexed] public long Items { get; set; }'
+  build_version entity-indexed "$indexed"
+  build_version entity-migrating "$indexed"'
     public string Currency { get; set; } = "EUR";
     [MigrationStep(1)] private static void AddCurrency(System.Text.Json.Nodes.JsonObject json) => json["currency"] = "EUR";'
-  publish_template entity-next
 }
 
 cli() { "$(release src/ActorPhysics.Cli actorphysics)" "$@" --nodes "$(seq -s , -f 127.0.0.1:720%g "$NODES")"; }
 figure() { printf '%-52s %s\n' "$1" "$2"; }
 seconds_since() { jq -n "($(date +%s.%N) - $1) * 10 | round / 10"; }
-leader_changes() { cli status --json | jq '[.groups[].leaderEpoch] | add'; }
+
+# Only an election begins with a pre-vote; a planned change of leader does not. The nodes reload their settings.
+log_level() { sed -i -E "s/\"Akka\": \"\w+\"/\"Akka\": \"$1\"/" "$data"/n?/appsettings.json; }
+elections() { cat "$data"/n?.log | grep -c 'the pre-vote was won' || true; }
 
 launch_node() { # number
   local alone=()
@@ -61,7 +69,7 @@ start_last_node() { launch_node "$NODES"; patience=3600 await_http "http://127.0
 # Clients change random orders for as long as a command runs. Sets seconds to that time.
 load() { # title, clients, orders, command
   local loader
-  wrk --threads 1 --connections "$2" --duration 10h --timeout 60 --script "$here/service.lua" $url -- $system changes-50 "$3" $RANDOM > "$data/load" &
+  wrk --threads 1 --connections "$2" --duration 10h --timeout 60 --script "$here/service.lua" $url -- $system "${operation:-changes-50}" "$3" $SRANDOM > "$data/load" &
   loader=$!
   trap "kill $loader; finish" EXIT
   "${@:4}" >> "$data/commands.log" 2>&1
@@ -93,14 +101,18 @@ restart() { # title
   figure "$1" "$(seconds_since "$began") s"
 }
 
-# Ids from so large a range are new ones.
-grow() { load "$1" 32 2000000000 "${@:2}"; }
+grow() {
+  operation=new-50 load "$1" 32 1 "${@:2}"
+  added=$((added + $(tail -n 1 "$data/load" | jq .acknowledged)))
+  perhaps_added=$((perhaps_added + $(tail -n 1 "$data/load" | jq .sent)))
+}
 step_split() {
-  local before=$(leader_changes)
+  log_level Information
   grow "new orders during a split" cli split entities 1 --wait 3600
   local split=$seconds
   grow "new orders during a merge" cli merge entities 1 --wait 3600
-  figure "changes of leader meanwhile, planned ones too" $(($(leader_changes) - before))
+  figure "elections meanwhile" "$(elections)"
+  log_level Warning
   grow "new orders without either" sleep "$split"
   usage "after the split and the merge"
 }
@@ -128,7 +140,8 @@ step_bases() {
   await_bases 2
   figure "first base; second after 1% has changed" "$(base_mib 1) MiB; $(base_mib 2) MiB"
   local began=$(date +%s.%N)
-  diff <(cli entities get order 50-$orders --json) <(cli entities get order 50-$orders --json --backup "$data/archive" 2> /dev/null)
+  cli entities get order 50-$orders --json --backup "$data/archive" > "$data/archived.json" 2> /dev/null
+  cli entities get order 50-$orders --json | diff - "$data/archived.json"
   figure "one order from the archive" "$(seconds_since "$began") s"
 
   load "warm-up" 64 $orders sleep "$WARMUP" >&2
@@ -142,17 +155,29 @@ step_bases() {
   figure "all nodes killed under load, to ready" "$(seconds_since "$began") s"
 }
 
-step_deploy() {
-  build=entity-next
+deploy() { # build, title
+  build=$1
+  kill "${pids[@]}"
+  wait "${pids[@]}" || true
+  pids=()
   start_all
   load "warm-up" 64 $orders sleep "$WARMUP" >&2
-  load "changes while an index is built and a sweep runs" 64 $orders sleep "$SECS"
+  load "$2" 64 $orders sleep "$SECS"
   figure "left of that" "$(cli entities list | grep '^order:')"
 }
+# Until a shard has built its indexes, all its states count as outdated.
+is_index_built() { cli entities list | awk '$1 == "order:" && $NF == "rewrite" && $(NF - 3) == $2 { exit 1 }'; }
+step_deploy() {
+  deploy entity-indexed "changes while an index is built"
+  until is_index_built; do sleep 2; done
+  deploy entity-migrating "changes while a migration sweeps"
+}
 
+# A change would create an order that is missing, so this runs after each step.
 audit() {
   local count=$(cli entities list | awk '$1 == "order:" { print $2 }')
-  ((count >= orders && failed == 0)) || { tell "$count of $orders orders are there, and $failed calls have failed"; exit 1; }
+  ((count >= orders + added && count <= orders + perhaps_added && failed == 0)) ||
+    { tell "$count of $((orders + added)) orders are there, and $failed calls have failed"; exit 1; }
 }
 
 # Its table gets copies of the rows that the small load has made, since calls would take far longer.
@@ -201,9 +226,9 @@ import 1 $small
 load "warm-up" 64 $small sleep "$WARMUP" >&2
 load "changes at 40 MB" 64 $small sleep "$SECS"
 load "one client beside the import" 1 $small import $((small + 1)) $orders
+audit
 load "warm-up" 64 $orders sleep "$SECS" >&2
 load "changes at $MB MB" 64 $orders sleep "$SECS"
 usage "a node at $MB MB"
-for step in ${STEPS/orleans/}; do "step_$step"; done
-audit
+for step in ${STEPS/orleans/}; do "step_$step"; audit; done
 [[ $STEPS != *orleans* ]] || measure_orleans
