@@ -69,7 +69,7 @@ internal static class EntityCommands
         Receipts.SaveRow(tables, entity, row);
         foreach (Feature feature in Feature.All)
         {
-            feature.Expire(tables, commit.Outcomes.Count);
+            feature.Expire(write);
         }
 
         tables.Save();

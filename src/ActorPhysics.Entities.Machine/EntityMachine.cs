@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using ActorPhysics.Actors.Replicas.Prefetching;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Core.Coordinates;
@@ -15,15 +16,16 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
 internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = null)
     : ICopyingMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
-        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware
+        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware, IPrefetchable
 {
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
     private EntityTables? _tables;
     private StoredQueues? _queues;
     private long _formerRevisions;
+    private LogTime _timeOfQuery;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.CopyVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.BoundedTrimVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 
@@ -94,9 +96,17 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
             return Done(EntityCommands.Check(Tables, request.Key.Span, Tables.Rows.ReadHead(request.Key.Span), commit), answer);
         }
 
-        EntityQueries.Answer(Tables, request).WriteTo(answer);
+        IMessage message = EntityQueries.Answer(Tables, request);
+        if (message is ScanPage page)
+        {
+            page.Time = _timeOfQuery.UnixMilliseconds;
+        }
+
+        message.WriteTo(answer);
         return MachineOutcome.Done;
     }
+
+    public void BeforeQuery(LogTime now) => _timeOfQuery = now;
 
     public void OnEntryOfTime(in ApplyContext context)
     {
@@ -155,11 +165,13 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
         && commit.Outcomes.Any(outcome => Backpressure.MayGrow(outcome, Tables.RowOf(request.Key.Span).State.Length));
 
-    public IReplicatedStateMachine Fork()
+    public IReplicatedStateMachine Fork() => Fork(out _);
+
+    public IReplicatedStateMachine Fork(out StateStore forked)
     {
         // Opening the tables hides the rows of other shards, which the fork must inherit.
-        StateStore fork = Tables.Store.Fork();
-        return new EntityMachine(fork, testClock) { _tables = new EntityTables(fork, Tables) { TestClock = testClock } };
+        forked = Tables.Store.Fork();
+        return new EntityMachine(forked, testClock) { _tables = new EntityTables(forked, Tables) { TestClock = testClock } };
     }
 
     public string? ObjectionIn(ReadOnlySpan<byte> command, ReadOnlySpan<byte> result) => result is [(byte)Verdict.Done] ? null : "The entity has changed.";

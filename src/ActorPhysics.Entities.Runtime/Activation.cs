@@ -56,9 +56,18 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
 
         _calls.Add(call);
-        if (!_isBusy)
+        if (_isBusy)
+        {
+            return true;
+        }
+
+        if (shard.Leader?.Prefetcher is null)
         {
             Continue();
+        }
+        else
+        {
+            ContinueAfterPrefetch(call.Origin);
         }
 
         return true;
@@ -192,6 +201,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
 
         Continue();
+    }
+
+    private void ContinueAfterPrefetch(Origin origin)
+    {
+        _isBusy = true;
+        shard.AfterPrefetch(tables => Receipts.FirstReply(tables, key.Span, tables.RowOf(key.Span), origin, out _), shard.Loop, Continue);
     }
 
     private void Continue()

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -27,6 +28,8 @@ internal static class ClaimingCommit
             steps.Add(StepOf(claim.Lock, change));
         }
 
+        IEnumerable<ByteString> anchors = claims.Select(claim => claim.TimeAnchor).Where(key => !key.IsEmpty).Distinct();
+        steps.AddRange(anchors.Select(key => EntityCopy.ExpectVersion(key, version: 0)));
         try
         {
             TransactionOutcome outcome = await caller.Transactions.ExecuteAsync(steps, Timeout, CancellationToken.None).ConfigureAwait(false);

@@ -120,6 +120,20 @@ internal sealed class EntityRuntime : IEntityRuntime
     public T? ReadShard<T>(GroupId group, Func<EntityTables, T?> read)
         where T : class => Pause(group) is { } hosted ? ShardOf(hosted).Read(read) : null;
 
+    /// <summary>As the other overload, for a read that may wait for the disk. The result may come later.</summary>
+    public void ReadShard<T>(GroupId group, Func<EntityTables, T?> read, Action<T?> then)
+        where T : class
+    {
+        if (Pause(group) is { } hosted)
+        {
+            ShardOf(hosted).AfterPrefetch(tables => read(tables), Loop, () => then(ReadShard(group, read)));
+        }
+        else
+        {
+            then(null);
+        }
+    }
+
     /// <summary>Of the local replica's machine; 0 if there is none. On the node loop.</summary>
     public int MachineVersionOf(GroupId group) => Pause(group)?.Actor!.Engine.State.MachineVersion ?? 0;
 

@@ -126,15 +126,31 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
         }
     }
 
+    /// <summary>Has what <paramref name="read"/> needs brought into memory first, if the disk is slow. Otherwise it goes on at once.</summary>
+    /// <param name="home">The caller's loop, on which <paramref name="then"/> runs.</param>
+    public void AfterPrefetch(Action<EntityTables> read, IEventLoop home, Action then)
+    {
+        if (Leader?.Prefetcher is { } prefetcher)
+        {
+            prefetcher.Run(fork => read(((EntityMachine)fork).Tables), home, then);
+        }
+        else
+        {
+            then();
+        }
+    }
+
     /// <summary>Reads items for a handler. The page has no version if the replica no longer leads. Callable from any thread.</summary>
     public Task<ItemPage> ReadItemsAsync(ByteString entity, ReadItems read)
     {
         var page = new TaskCompletionSource<ItemPage>();
-        Post(() =>
+        Post(() => AfterPrefetch(tables => ItemRows.Read(tables, entity.Span, read), Loop, Answer));
+        return page.Task;
+
+        void Answer()
         {
             ItemPage found = Read(tables => ItemRows.Read(tables, entity.Span, read)) ?? new ItemPage();
             runtime.RunHandlers(() => page.SetResult(found));
-        });
-        return page.Task;
+        }
     }
 }

@@ -1,9 +1,11 @@
 using System.Buffers;
+using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Protocol.Ownership;
@@ -91,6 +93,34 @@ public sealed class StepCostTests
 
         Move(new TestHandoff(other, _shard, id: 2));
         Assert.Equal(Entities, _shard.Machine.Tables.Catalog.Rows[0].Timers);
+    }
+
+    [Fact]
+    public void A_feed_that_a_merge_has_overfilled_is_trimmed_in_steps()
+    {
+        TestShard other = TestHandoff.NewShard(group: 2, range: null);
+        Move(new TestHandoff(_shard, other));
+        string key = Enumerable.Range(0, Entities).Select(i => $"t/{i}").First(each => other.State.Ownership!.Owns(Encoding.UTF8.GetBytes(each)));
+        for (int i = 0; i < 100; i++)
+        {
+            Enlarge(other);
+        }
+
+        Move(new TestHandoff(other, _shard, id: 2));
+        Assert.True(_shard.Machine.Tables.FeedBytes > ChangeFeed.KeptBytes);
+        for (int i = 0; i < 20; i++)
+        {
+            WithinBudget(() => Enlarge(_shard));
+        }
+
+        Assert.InRange(_shard.Machine.Tables.FeedBytes, 0, ChangeFeed.KeptBytes);
+
+        void Enlarge(TestShard shard)
+        {
+            EntityRequest request = shard.RequestOf(key, new Outcome());
+            request.Commit.Outcomes[0].State = ByteString.CopyFromUtf8($"\"{new string('x', 100_000)}\"");
+            shard.Apply(request);
+        }
     }
 
     private void Move(TestHandoff handoff)

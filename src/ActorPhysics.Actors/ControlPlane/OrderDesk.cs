@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.Handoffs;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
@@ -85,7 +86,7 @@ public sealed class OrderDesk(
                 Fetch(asker, request.Group, fetch);
                 break;
             case RequestKind.ReadParcel when ReadParcelOperation.TryRead(request.Operation, out ReadParcelOperation read):
-                ReadParcel(asker, request.Group, read);
+                ReadParcelAfterPrefetch(asker, request.Group, read);
                 break;
             default:
                 asker.Answer(ResponseOutcome.BadRequest, "the order is malformed, or of a later version");
@@ -149,6 +150,18 @@ public sealed class OrderDesk(
     }
 
     /// <summary>Any replica that has applied the giver's entry has the whole parcel; one that has not yet says so.</summary>
+    private void ReadParcelAfterPrefetch(IOrderAsker asker, GroupId group, ReadParcelOperation read)
+    {
+        if (read is { Page: not null, OffsetBytes: 0 } && find(group)?.Prefetcher is { } prefetcher)
+        {
+            prefetcher.Run(fork => PageBuilder.Read(((ICopyingMachine)fork).Transit, read), courier.Loop, () => ReadParcel(asker, group, read));
+        }
+        else
+        {
+            ReadParcel(asker, group, read);
+        }
+    }
+
     private void ReadParcel(IOrderAsker asker, GroupId group, ReadParcelOperation read)
     {
         read = read with { MaxBytes = Math.Min(read.MaxBytes, MostPieceBytes) };

@@ -9,9 +9,13 @@ namespace ActorPhysics.Actors.Platform;
 /// </summary>
 internal static class Libc
 {
+    // RUSAGE_THREAD.
+    private const int CallingThread = 1;
+
     private static FsyncFunction? _fsync;
     private static FlockFunction? _flock;
     private static ClockFunction? _clock;
+    private static UsageFunction? _usage;
 
     [UnmanagedFunctionPointer(CallingConvention.Cdecl, SetLastError = true)]
     private delegate int FsyncFunction(SafeFileHandle file);
@@ -22,6 +26,9 @@ internal static class Libc
     [UnmanagedFunctionPointer(CallingConvention.Cdecl)]
     private delegate int ClockFunction(int clock, out TimeSpec time);
 
+    [UnmanagedFunctionPointer(CallingConvention.Cdecl)]
+    private delegate int UsageFunction(int who, out ResourceUsage usage);
+
     public static int Fsync(SafeFileHandle file) => (_fsync ??= Marshal.GetDelegateForFunctionPointer<FsyncFunction>(Find("fsync")))(file);
 
     public static int Flock(SafeFileHandle file, int operation) => (_flock ??= Marshal.GetDelegateForFunctionPointer<FlockFunction>(Find("flock")))(file, operation);
@@ -29,8 +36,19 @@ internal static class Libc
     public static int ClockGetTime(int clock, out TimeSpec time) =>
         (_clock ??= Marshal.GetDelegateForFunctionPointer<ClockFunction>(Find("clock_gettime")))(clock, out time);
 
+    /// <summary>What this thread has read from disks, past the page cache; null if the system does not say. Only for 64-bit Linux.</summary>
+    public static long? BlocksReadByThread()
+    {
+        _usage ??= Marshal.GetDelegateForFunctionPointer<UsageFunction>(Find("getrusage"));
+        return _usage(CallingThread, out ResourceUsage usage) == 0 ? usage.InputBlocks : null;
+    }
+
     private static nint Find(string name) => NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), name);
 
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct TimeSpec(nint Seconds, nint Nanoseconds);
+
+    /// <summary>C's <c>struct rusage</c>, with the room that musl reserves at its end.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 272)]
+    private readonly record struct ResourceUsage([field: FieldOffset(88)] long InputBlocks);
 }

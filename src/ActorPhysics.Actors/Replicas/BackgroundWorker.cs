@@ -83,16 +83,7 @@ public sealed class BackgroundWorker : IBackgroundWorker, IDisposable
         while (TryTake(out (IBackgroundJob Job, IEventLoop Home) next))
         {
             _workingSince = Stopwatch.GetTimestamp();
-            try
-            {
-                next.Job.Run();
-            }
-            catch (Exception fault)
-            {
-                next.Job.Failed(fault);
-            }
-
-            next.Home.Post(next.Job);
+            next.Job.RunAndPost(next.Home);
         }
     }
 

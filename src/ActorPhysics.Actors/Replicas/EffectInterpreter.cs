@@ -75,7 +75,7 @@ internal sealed class EffectInterpreter(
 
     public List<(LeaderEpoch Epoch, ReplicaId Leader)> RecentLeaders { get; } = [];
 
-    public bool HasToApply => _toApply is not null;
+    public ApplyEntries? ToApply => _toApply;
 
     /// <summary>Whether somebody waits for what those entries result in.</summary>
     public bool IsApplyAwaited => _toApply is { } apply && apply.Entries.Any(entry => entry.Waiting.Count > 0);

@@ -6,6 +6,7 @@ using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.Replicas.Paging;
+using ActorPhysics.Actors.Replicas.Prefetching;
 using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
@@ -77,6 +78,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly ReplicaLoad? _load;
     private readonly ITransport<LineMessage> _transport;
     private readonly PeerLinks _links;
+    private readonly Prefetcher? _prefetcher;
     private FinalSnapshot? _final;
     private ChangeWaiters? _waiters;
     private bool _doorOpen;
@@ -113,6 +115,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, _load?.Ports ?? ports, randomSeed);
         _links = new PeerLinks(_engine, Replica, settings.Loop);
         Pager = replica.LogCache is { } cache && recovered.PageReader is { } reader ? new LogPager(this, settings.Loop, cache, reader) : null;
+        _prefetcher = Prefetcher.For(this, settings.Loop);
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _catchUp = new CatchUpWatch(_engine);
         ArchiveHold = replica.MaxHeldLogBytes > 0 ? new ArchiveHold(_engine, replica) : null;
@@ -141,6 +144,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     /// <summary>Null if the whole log stays in memory.</summary>
     internal LogPager? Pager { get; }
+
+    /// <summary>Null unless reads of the state wait for the disk at present.</summary>
+    internal Prefetcher? Prefetcher => _prefetcher is { IsNeeded: true } ? _prefetcher : null;
 
     internal SnapshotDesk Snapshots { get; }
 
@@ -432,10 +438,13 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             _lockTimer.Start(LockQueue.Tick);
         }
 
-        if (_engine.HasToApply && !_waitsToApply)
+        if (_engine.ToApply is { } entries && !_waitsToApply)
         {
             _waitsToApply = true;
-            Loop.PostAfterOutput(this);
+            if (_engine.State.Database?.TryHurryCheckpoint(Loop, then: this) != true && Prefetcher?.TryRunEntries(entries, then: this) != true)
+            {
+                Loop.PostAfterOutput(this);
+            }
         }
     }
 
@@ -450,6 +459,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         Pager?.Stop();
         _checkedSnapshots?.Drop();
         _waiters?.ReleaseAll();
+        _prefetcher?.OnStopped();
         if (fault is null)
         {
             // After a fault nobody knows what the stepper's own books are worth; who waits then finds out by himself.

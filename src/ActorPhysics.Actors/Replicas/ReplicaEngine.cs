@@ -98,10 +98,12 @@ public sealed class ReplicaEngine
     public CommitCertificate? LastCommit => _interpreter.LastCommit;
 
     /// <summary>Whether something waits for <see cref="Complete"/>.</summary>
-    public bool HasWork => _effects.Count > 0 || !_intake.IsEmpty || _interpreter.HasToApply;
+    public bool HasWork => _effects.Count > 0 || !_intake.IsEmpty || HasToApply;
 
     /// <summary>Whether <see cref="Dispatch"/> left entries to be applied.</summary>
-    public bool HasToApply => _interpreter.HasToApply;
+    public bool HasToApply => ToApply is not null;
+
+    internal ApplyEntries? ToApply => _interpreter.ToApply;
 
     /// <summary>Applies what is trunk by now; <see cref="Dispatch"/> or <see cref="Complete"/> follows. What was asked of the state as it is comes first.</summary>
     public void ApplyNext()

@@ -11,6 +11,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Reads;
@@ -147,7 +148,7 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         _ => false,
     };
 
-    private static RequestRefusal? OfferRead(ReplicaActor replica, ReadOnlySpan<byte> operation, RequestToken token)
+    private static RequestRefusal? OfferRead(ReplicaActor replica, ReadOnlySpan<byte> operation, RequestToken token, bool isPrefetched = false)
     {
         if (!ReadOperation.TryRead(operation, out ReadOperation read))
         {
@@ -183,8 +184,21 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
             replica.Engine.Ports.Clock.NoteAwaited(read.Moment);
         }
 
+        if (!isPrefetched && (level == ReadLevel.Follower || replica.Role == LineRole.Leader) && replica.Prefetcher is { } prefetcher)
+        {
+            return Answer(replica, prefetcher.TryRunQuery(read.Query.ToArray(), OfferLater(replica, operation.ToArray(), token)));
+        }
+
         return Answer(replica, replica.TryOfferRead(token, read.Query, level.Value, read.Level, named, read.Level == ConsistencyLevel.SnapshotRead ? read.Moment : null));
     }
+
+    private static Action OfferLater(ReplicaActor replica, byte[] read, RequestToken token) => () =>
+    {
+        if (OfferRead(replica, read, token, isPrefetched: true) is { } refusal)
+        {
+            replica.Engine.Ports.Replies.Refused(token, replica.IsStopped ? Refusal.Unavailable : Refusal.Overloaded, default, refusal.Detail);
+        }
+    };
 
     private static RequestRefusal? OfferTransfer(ReplicaActor replica, ReadOnlySpan<byte> operation, RequestToken token)
     {

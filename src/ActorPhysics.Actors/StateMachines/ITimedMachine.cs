@@ -26,6 +26,11 @@ internal interface ITimedMachine
     {
     }
 
+    /// <summary>Gives the log's time, which the next query may report. It must not decide any state.</summary>
+    void BeforeQuery(LogTime now)
+    {
+    }
+
     /// <summary>Hands a bounded number of effects that are due to the outbox, each with the key that it moves with.</summary>
     IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now) => [];
 }

@@ -129,6 +129,7 @@ internal sealed class StateQueries(StateContents state)
         }
 
         using var meter = StepMeter.Start(state, command: null);
+        (state.Machine as ITimedMachine)?.BeforeQuery(state.Time);
         ulong?[]? before = _queryCheck?.Begin();
         try
         {
@@ -137,6 +138,9 @@ internal sealed class StateQueries(StateContents state)
         finally
         {
             _queryCheck?.End(before);
+
+            // A transaction's check asks the machine too, and must get the same answer on every replica.
+            (state.Machine as ITimedMachine)?.BeforeQuery(default);
         }
     }
 }

@@ -57,6 +57,9 @@ public sealed class StateStore : IRevised
     /// <summary>The total length of all keys and values.</summary>
     public long SizeBytes { get; private set; }
 
+    /// <summary>About what the changes take that wait in memory for the disk.</summary>
+    internal long WaitingBytes => _recentBytes + (_added?.SizeBytes ?? 0);
+
     internal long Revision { get; private set; }
 
     long IRevised.Revision => Revision;

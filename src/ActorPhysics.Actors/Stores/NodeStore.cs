@@ -29,11 +29,12 @@ internal sealed class NodeStore(string folder, long memoryBytes, StorePorts port
     /// <summary>Whether the application has the engine's package, whose native library may still fail to load.</summary>
     public static bool IsReferenced => Installed.Value is not null;
 
-    public IStoreEngine Engine => ports.Engine ?? Installed.Value ?? throw new NotSupportedException(Obstacle);
+    public IStoreEngine Engine => Ports.Engine ?? Installed.Value ?? throw new NotSupportedException(Obstacle);
 
-    public StorePorts Ports => ports;
+    /// <summary>A test may replace them, for the replicas that open afterwards.</summary>
+    public StorePorts Ports { get; set; } = ports;
 
-    public StoreFiles Files => ports.Files;
+    public StoreFiles Files => Ports.Files;
 
     public string Folder { get; } = Path.GetFullPath(folder);
 
@@ -66,7 +67,7 @@ internal sealed class NodeStore(string folder, long memoryBytes, StorePorts port
     public string NewWorkPath()
     {
         Claim();
-        return Path.Combine(WorkFolder, ports.NewId().ToString("N"));
+        return Path.Combine(WorkFolder, Ports.NewId().ToString("N"));
     }
 
     /// <summary>Where a replica's checkpoints are.</summary>

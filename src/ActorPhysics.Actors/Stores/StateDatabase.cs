@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
@@ -86,6 +88,21 @@ internal sealed class StateDatabase : IDisposable
         WriteChanges();
         string folder = $"{_folder}-{_node.Ports.NewId():N}";
         return _pending = new PendingCheckpoint(this, folder, [.. _tables.Select(table => new TableSize(table.Count, table.SizeBytes))]);
+    }
+
+    /// <summary>
+    /// If many changes wait for a checkpoint, has its files created at once, off the loop. More changes would make the loop itself wait for that.
+    /// </summary>
+    /// <returns>False if changes may go on. Otherwise <paramref name="then"/> runs when they may.</returns>
+    public bool TryHurryCheckpoint(IEventLoop loop, ILoopWork then)
+    {
+        if (_pending is not { HoldsWrites: true } pending || Machine.WaitingBytes < _node.LogBytesPerSnapshot / 2)
+        {
+            return false;
+        }
+
+        _node.Ports.Prefetchers.Start(new BlockingJob(pending.CreateFiles, _ => then.RunOnLoop()), loop);
+        return true;
     }
 
     /// <summary>Disposes without blocking.</summary>
@@ -189,12 +206,13 @@ internal sealed class StateDatabase : IDisposable
 
     private sealed class Table(StateDatabase owner, byte number, IDisposable? pin) : IStoreTable
     {
-        public long BatchBytes => owner._pending is { HoldsWrites: true } ? owner._node.LogBytesPerSnapshot / 2 : owner._node.Ports.BatchBytes;
+        public long BatchBytes => owner._pending is { HoldsWrites: true } ? owner._node.LogBytesPerSnapshot * 2 : owner._node.Ports.BatchBytes;
 
         public byte[]? Get(ReadOnlySpan<byte> key)
         {
             try
             {
+                using DiskWaits.Reading? timed = owner._node.Ports.Waits?.Begin();
                 return owner.Sound.Get(pin, number, key);
             }
             catch (IOException fault)
@@ -207,6 +225,8 @@ internal sealed class StateDatabase : IDisposable
         {
             try
             {
+                // A backup or a digest scans a fork, and no loop waits for that.
+                using DiskWaits.Reading? timed = pin is null ? owner._node.Ports.Waits?.Begin() : null;
                 return owner.Sound.Scan(pin, number, from, to, maxEntries, page);
             }
             catch (IOException fault)

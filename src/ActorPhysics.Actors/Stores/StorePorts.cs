@@ -1,3 +1,5 @@
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Prefetching;
 using ActorPhysics.Wire.Commands;
 
 namespace ActorPhysics.Actors.Stores;
@@ -17,6 +19,14 @@ internal sealed record StorePorts
     /// <summary>Disposes without blocking the caller.</summary>
     public Action<IDisposable> DisposeLater { get; init; } =
         static closed => ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), closed, preferLocal: false);
+
+    /// <summary>Times the reads; null if nothing does.</summary>
+    public DiskWaits? Waits { get; init; } = DiskWaits.OfProcess;
+
+    /// <summary>Whether replicas should use their <see cref="Prefetcher"/> now.</summary>
+    public Func<bool> IsDiskSlow { get; init; } = static () => DiskWaits.OfProcess.AreLong;
+
+    public IBackgroundWorker Prefetchers { get; init; } = PrefetchThreads.Shared;
 
     /// <summary>Hears of each command and query how many rows it has read and written. Null unless somebody holds them to a budget.</summary>
     public Action<CommandKind?, long>? StepEnded { get; init; }

@@ -78,7 +78,7 @@ internal abstract class Feature
     }
 
     /// <summary>Deletes a little of what has expired, in proportion to the outcomes that a commit has stored.</summary>
-    public virtual void Expire(EntityTables tables, int outcomes)
+    public virtual void Expire(in EntityWrite write)
     {
     }
 

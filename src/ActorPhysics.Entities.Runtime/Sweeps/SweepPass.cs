@@ -74,15 +74,24 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
     private void ReadPage(bool haveAllNodesThisBuild)
     {
         var scan = new Scan { Prefix = type.Prefix, After = _after, Limit = PageRows, Index = StateStamp.IndexName, Value = stamp };
-        bool mayRun = haveAllNodesThisBuild && !sweep.Node.IsStopping && !WasPageRefused;
-        ScanPage? page = mayRun ? Runtime.ReadShard(group, tables => EntityQueries.Scan(tables, scan)) : null;
+        if (!haveAllNodesThisBuild || sweep.Node.IsStopping || WasPageRefused)
+        {
+            End(hasSeenAll: false);
+            return;
+        }
+
+        _pageBegan = Runtime.Loop.Now;
+        Runtime.ReadShard(group, tables => EntityQueries.Scan(tables, scan), OnPage);
+    }
+
+    private void OnPage(ScanPage? page)
+    {
         if (page?.Rows is not [.., var last])
         {
             End(hasSeenAll: page is { IsIndexIncomplete: false });
             return;
         }
 
-        _pageBegan = Runtime.Loop.Now;
         _after = last.Key;
         _page.Clear();
         _refused = 0;

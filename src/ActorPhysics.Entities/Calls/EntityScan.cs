@@ -20,6 +20,9 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
 
     private readonly TimeLimit _deadline = new(caller.Clock, timeout);
 
+    /// <summary>What the shards have answered last.</summary>
+    public (KeyRange Range, ScanPage Page)[] LastPages { get; private set; } = [];
+
     public bool IsOutOfTime => _deadline.Remaining is var left && left != Timeout.InfiniteTimeSpan && left < IndexPause;
 
     /// <inheritdoc cref="JoinAsync"/>
@@ -76,7 +79,7 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
             (KeyRange Range, ScanPage Page)[] pages = [.. answers.Select(each => (each.Range, ScanPage.Parser.ParseFrom(each.Reply.Result.Span)))];
             if (!Array.Exists(pages, each => each.Page.IsIndexIncomplete))
             {
-                return pages;
+                return LastPages = pages;
             }
 
             foreach (ByteString key in pages.Select(each => each.Page.DeclareAt).Where(key => !key.IsEmpty))

@@ -22,6 +22,9 @@ internal sealed class OrderedSearch(
 {
     private readonly EntityScan _shards = new(caller, timeout, gate);
 
+    /// <summary>The time of each shard's log when it was read last.</summary>
+    public (KeyRange Range, ulong Time)[] ShardTimes => Array.ConvertAll(_shards.LastPages, each => (each.Range, each.Page.Time));
+
     /// <summary>Returns the first rows, and the position after which the next page begins; null on the last page.</summary>
     public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(QueryPlan plan, int limit, CancellationToken cancellation)
     {

@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
@@ -55,13 +56,16 @@ internal static class UniqueValues
 
             // A state that this build cannot read keeps the value that its JSON shows.
             var search = new OrderedSearch(caller, type, timeout, static (row, _) => row.State);
+            List<EntityRow> others = await search.FindOthersAsync(holders, entity, CancellationToken.None).ConfigureAwait(false);
+            ShardMap map = await caller.MapAsync(timeout, CancellationToken.None).ConfigureAwait(false);
             claims.Add(new UniqueClaim
             {
                 Index = index.StoredName,
                 Value = ByteString.CopyFrom(value),
                 Lock = lockKey,
                 LockVersion = lockRow.Version,
-                Holders = { await search.FindOthersAsync(holders, entity, CancellationToken.None).ConfigureAwait(false) },
+                Holders = { others },
+                TimeAnchor = TimeAnchors.Choose(search.ShardTimes, map.Kind, entity, lockKey),
                 Refusal = $"Another {type.Name} has the same {string.Join(" and ", index.Members.Select(member => member.Name))}.",
             });
         }

@@ -114,8 +114,7 @@ internal sealed class EntityCopy(ByteString key)
     {
         if (Commit!.Outcomes.Count == 0)
         {
-            var check = new EntityRequest { Key = key, Check = new Commit { ExpectedVersion = Commit.ExpectedVersion } };
-            return TransactionStep.Expect(EntityRequests.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
+            return ExpectVersion(key, Commit.ExpectedVersion);
         }
 
         ByteString state = Row!.State;
@@ -127,6 +126,12 @@ internal sealed class EntityCopy(ByteString key)
 
         Commit.Version = runtime.NextId() | 1;
         return TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = Commit }));
+    }
+
+    public static TransactionStep ExpectVersion(ByteString key, ulong version)
+    {
+        var check = new EntityRequest { Key = key, Check = new Commit { ExpectedVersion = version } };
+        return TransactionStep.Expect(EntityRequests.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
     }
 
     /// <summary>The transaction's own time limit ends its body, and so this wait.</summary>

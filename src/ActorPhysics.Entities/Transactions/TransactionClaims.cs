@@ -26,6 +26,10 @@ internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary
             copy.State = new StoredState(taker.Key);
             copy.Add(UniqueValues.ChangeOfLock());
             (taker.Claimed ??= new(StringComparer.Ordinal))[claim.Index] = claim.Value;
+            if (!claim.TimeAnchor.IsEmpty)
+            {
+                Read(new EntityRow { Key = claim.TimeAnchor }, taker);
+            }
         }
     }
 

@@ -51,6 +51,9 @@ internal static class EntityRequests
     /// <summary>From this version on, a split or a merge copies the rows while their shard still serves them.</summary>
     public const int CopyVersion = 8;
 
+    /// <summary>From this version on, a commit trims a bounded part of the feed of changes, also after a merge has doubled that.</summary>
+    public const int BoundedTrimVersion = 9;
+
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
     public const int MaxQuestions = 256;
 
@@ -170,7 +173,8 @@ internal static class EntityRequests
         || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.SetAt != 0 || timer.Schedule is not null))
         || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send is not { HasCancel: false, Name: "", Deadline: 0, IsUnordered: false }));
 
-    private static bool IsKey(ReadOnlySpan<byte> key) => key.Length <= MaxKeyBytes && key.IndexOf((byte)'/') > 0 && !key.Contains((byte)0) && Utf8.IsValid(key);
+    public static bool IsKey(ReadOnlySpan<byte> key) =>
+        key.Length <= MaxKeyBytes && key.IndexOf((byte)'/') > 0 && !key.Contains((byte)0) && Utf8.IsValid(key);
 
     private static bool IsValid(Origin? origin) => origin is null or { Receipt.Length: <= MaxKeyBytes, Timer.Length: <= MaxNameBytes, SentAt: <= MaxTime };
 

@@ -64,6 +64,16 @@ public sealed partial class CopyTests
     }
 
     [Fact]
+    public void A_copy_that_nobody_continues_does_not_keep_the_space_from_splitting()
+    {
+        TestHandoff split = NewSplit();
+        Until(split.Offer);
+        Until(split.CopyPage);
+
+        Assert.All([split.Giver, split.Taker], shard => Assert.False(shard.Restore(incarnation: 8).State.Rows!.IsInTransit));
+    }
+
+    [Fact]
     public void A_parcel_with_rows_replaces_those_that_were_copied()
     {
         TestHandoff split = NewSplit(changes: 30);
@@ -112,7 +122,7 @@ public sealed partial class CopyTests
 
         split.Offer();
         Assert.NotEmpty(split.Take(first));
-        Assert.False(split.Giver.State.Rows!.IsInTransit || split.Taker.State.Rows!.IsInTransit);
+        Assert.All([split.Giver, split.Taker], shard => Assert.Equal(default, shard.Machine.Transit.State.Stage));
     }
 
     [Fact]

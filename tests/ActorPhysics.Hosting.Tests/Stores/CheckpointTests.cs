@@ -15,7 +15,7 @@ public sealed class CheckpointTests : IDisposable
 
     [Theory]
     [InlineData(200)]
-    [InlineData(3000)]
+    [InlineData(6000)]
     public void A_checkpoint_has_the_state_of_its_capture_however_much_is_written_meanwhile(int laterKeys)
     {
         _replica.Fill(300, seed: 1);

@@ -8,24 +8,10 @@ internal sealed class PooledWorker : IBackgroundWorker
     private readonly TaskScheduler _scheduler = new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler;
 
     public void Start(IBackgroundJob job, IEventLoop home) =>
-        _ = Task.Factory.StartNew(() => Run(job, home), CancellationToken.None, TaskCreationOptions.HideScheduler, _scheduler);
+        _ = Task.Factory.StartNew(() => job.RunAndPost(home), CancellationToken.None, TaskCreationOptions.HideScheduler, _scheduler);
 
     public void Rest()
     {
         // Its jobs are short, and a replica waits for each.
-    }
-
-    private static void Run(IBackgroundJob job, IEventLoop home)
-    {
-        try
-        {
-            job.Run();
-        }
-        catch (Exception fault)
-        {
-            job.Failed(fault);
-        }
-
-        home.Post(job);
     }
 }

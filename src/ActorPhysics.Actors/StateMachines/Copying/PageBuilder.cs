@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using ActorPhysics.Wire.Protos;
+using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 using Stage = ActorPhysics.Wire.Protos.Transit.Types.Stage;
 
@@ -23,8 +24,15 @@ internal sealed class PageBuilder(RowTransit transit, int pageBytes)
     // A large page is there to catch up, so it may also look at more rows.
     private int _rowsLeft = transit.State.StepRows * (pageBytes < MaxPageBytes / 2 ? 2 : 4);
 
-    /// <summary>The whole page as one piece. Null if this replica is behind the one that gave the position.</summary>
-    public PagePiece? Read(CopyPosition from)
+    public static bool IsGiver(RowTransit transit, ReadParcelOperation read) =>
+        transit.Is(Stage.Offered, read.Handoff.Value) || transit.Is(Stage.Departed, read.Handoff.Value);
+
+    /// <summary>The whole page as one piece. Null if this replica is no giver, or is behind the one that gave the position.</summary>
+    public static PagePiece? Read(RowTransit transit, ReadParcelOperation read) => read.Page is { From: { } from } && IsGiver(transit, read)
+        ? new PageBuilder(transit, Math.Clamp(read.Page.PageBytes, 1, MaxPageBytes)).Read(from)
+        : null;
+
+    private PagePiece? Read(CopyPosition from)
     {
         Transit state = transit.State;
         bool beginsCopy = from.Copy != state.Position.Copy || from.Changes < Departure.FirstKeptChange(state);

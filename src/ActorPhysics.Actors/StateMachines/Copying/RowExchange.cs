@@ -22,7 +22,11 @@ internal sealed class RowExchange(ICopyingMachine machine, VersionPart version)
     /// <inheritdoc cref="ICopyingMachine.CopyVersion"/>
     public int Version => machine.CopyVersion;
 
-    public bool IsInTransit => Transit.State.Stage != Stage.None;
+    /// <summary>
+    /// Whether the shard's size includes rows that will go by themselves. A copy that a forced recovery has left without its handoff does not count,
+    /// because only the next handoff ends it.
+    /// </summary>
+    public bool IsInTransit => Transit.State.Stage is Stage.Departed or Stage.Purging;
 
     /// <summary>Whether the shard keeps rows that it has handed out. Nothing may take their place before the release.</summary>
     public bool KeepsDeparted => Transit.State.Stage == Stage.Departed;
@@ -94,14 +98,14 @@ internal sealed class RowExchange(ICopyingMachine machine, VersionPart version)
     /// <summary>Null if this replica cannot give it. The first piece makes a new page.</summary>
     public Protos.PagePiece? ReadPiece(ReadParcelOperation read)
     {
-        if (read.Page is not { From: { } from } || !(Transit.Is(Stage.Offered, read.Handoff.Value) || Transit.Is(Stage.Departed, read.Handoff.Value)))
+        if (!PageBuilder.IsGiver(Transit, read))
         {
             return null;
         }
 
         if (read.OffsetBytes == 0)
         {
-            _lastPage = new PageBuilder(Transit, Math.Clamp(read.Page.PageBytes, 1, PageBuilder.MaxPageBytes)).Read(from);
+            _lastPage = PageBuilder.Read(Transit, read);
         }
 
         if (_lastPage is not { } page || read.OffsetBytes > page.Data.Length)

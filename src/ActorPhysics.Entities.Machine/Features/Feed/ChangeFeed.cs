@@ -15,6 +15,7 @@ internal static class ChangeFeed
     private const int RowOverheadBytes = 128;
     private const int MaxRowsPassed = 2048;
     private const int TrimStepBytes = 32 * 1024;
+    private const int TrimStepRows = 512;
 
     public static int CostOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> state) => RowOverheadBytes + key.Length + state.Length;
 
@@ -28,12 +29,15 @@ internal static class ChangeFeed
         return tables.Clock;
     }
 
-    public static void Trim(EntityTables tables)
+    public static void Trim(in EntityWrite write)
     {
+        EntityTables tables = write.Tables;
         ulong oldest = (Math.Max(tables.Horizon, KeptMs) - KeptMs) << StreamRequests.ClockCounterBits;
         if (tables.FeedBytes > KeptBytes || tables.Feed.Earliest < oldest)
         {
-            TrimTo(tables, Math.Min(tables.FeedBytes, KeptBytes) - TrimStepBytes, before: tables.FeedBytes > KeptBytes ? ulong.MaxValue : oldest);
+            int rows = write.Context.MachineVersion >= EntityRequests.BoundedTrimVersion ? TrimStepRows + write.Commit.Outcomes.Count : int.MaxValue;
+            ulong before = tables.FeedBytes > KeptBytes ? ulong.MaxValue : oldest;
+            TrimTo(tables, Math.Min(tables.FeedBytes, KeptBytes) - TrimStepBytes, before, rows);
         }
     }
 
@@ -86,12 +90,12 @@ internal static class ChangeFeed
         ? PastStates.Read(tables, EntityKeys.EntityOf(key), EntityKeys.TimeOf(key))
         : ByteString.CopyFrom(value);
 
-    private static void TrimTo(EntityTables tables, long bytes, ulong before)
+    private static void TrimTo(EntityTables tables, long bytes, ulong before, int rows)
     {
         List<(byte[] Key, int Bytes)> pastStates = [];
         tables.Feed.TakeWhile(row =>
         {
-            if (tables.FeedBytes <= bytes || EntityKeys.TimeOf(row.Key) >= before)
+            if (tables.FeedBytes <= bytes || EntityKeys.TimeOf(row.Key) >= before || rows-- == 0)
             {
                 return false;
             }

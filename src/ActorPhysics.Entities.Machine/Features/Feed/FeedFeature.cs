@@ -32,7 +32,7 @@ internal sealed class FeedFeature : Feature
         write.Row.PatchedChanges = 0;
     }
 
-    public override void Expire(EntityTables tables, int outcomes) => ChangeFeed.Trim(tables);
+    public override void Expire(in EntityWrite write) => ChangeFeed.Trim(write);
 
     public override ulong NextDue(EntityTables tables) => tables.Catalog.FeedPass is null ? Never : AtOnce;
 

@@ -37,7 +37,7 @@ internal sealed class ReceiptsFeature : Feature
         return !rest.NextReceipt.IsEmpty;
     }
 
-    public override void Expire(EntityTables tables, int outcomes) => Receipts.Sweep(tables, SweptPerOutcome * outcomes);
+    public override void Expire(in EntityWrite write) => Receipts.Sweep(write.Tables, SweptPerOutcome * write.Commit.Outcomes.Count);
 
     /// <summary>Returns where to go on; empty at the end.</summary>
     /// <param name="before">The clock of the erasure. Later replies stay.</param>

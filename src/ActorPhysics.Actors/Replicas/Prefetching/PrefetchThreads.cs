@@ -1,0 +1,63 @@
+using ActorPhysics.Actors.Ports;
+
+namespace ActorPhysics.Actors.Replicas.Prefetching;
+
+/// <summary>
+/// The process's threads that wait for the disk, which start as they are needed. Jobs run side by side. The .NET pool would take seconds to
+/// replace so many blocked threads, and the application's requests would wait meanwhile.
+/// </summary>
+internal sealed class PrefetchThreads : IBackgroundWorker
+{
+    public const int Count = 16;
+
+    // A BlockingCollection would have all idle threads spin before they sleep.
+    private readonly Queue<(IBackgroundJob Job, IEventLoop Home)> _jobs = [];
+    private int _started;
+    private int _idle;
+
+    public static PrefetchThreads Shared { get; } = new();
+
+    public void Start(IBackgroundJob job, IEventLoop home)
+    {
+        lock (_jobs)
+        {
+            _jobs.Enqueue((job, home));
+            Monitor.Pulse(_jobs);
+            if (_jobs.Count > _idle && _started < Count)
+            {
+                _started++;
+                new Thread(Work) { IsBackground = true, Name = "prefetch" }.UnsafeStart();
+            }
+        }
+    }
+
+    public void Rest()
+    {
+        // A replica waits for each job.
+    }
+
+    private void Work()
+    {
+        while (true)
+        {
+            RunNext();
+        }
+    }
+
+    private void RunNext()
+    {
+        (IBackgroundJob Job, IEventLoop Home) next;
+        lock (_jobs)
+        {
+            _idle++;
+            while (!_jobs.TryDequeue(out next))
+            {
+                Monitor.Wait(_jobs);
+            }
+
+            _idle--;
+        }
+
+        next.Job.RunAndPost(next.Home);
+    }
+}

@@ -1,0 +1,199 @@
+using System.Collections.Concurrent;
+using System.Text;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Client;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Nodes;
+using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Shop;
+
+public sealed class SlowDiskTests
+{
+    private static readonly int[] Nodes = [1, 2, 3];
+
+    [Theory]
+    [InlineData(Host.Standalone)]
+    [InlineData(Host.SeveralLoops)]
+    [InlineData(Host.Akka)]
+    public async Task No_loop_is_the_first_to_read_a_row_and_other_groups_go_on_while_a_read_hangs(Host host)
+    {
+        await using HostCluster cluster = await EntityCluster.New(host, (_, machines) => machines.AddEntity<Holder<Note>>("note")).StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        var disk = new Disk();
+        foreach (int node in Nodes)
+        {
+            await ReopenOnAsync(cluster, node, disk);
+        }
+
+        try
+        {
+            Task change = entities.Get<Holder<Note>>("cold-changed").AskAsync(new Note { Text = "a" });
+            await HostCluster.UntilAsync(() => Task.FromResult(!disk.FirstReads.IsEmpty));
+            Assert.All(disk.FirstReads, read => Assert.Equal("prefetch", read.Thread));
+            await new KvClient(await cluster.ConnectAsync(), new GroupId(1)).PutAsync("other", "group"u8.ToArray());
+            await entities.Get<Holder<Note>>("warm").AskAsync(new Note { Text = "b" });
+            Assert.False(change.IsCompleted);
+            disk.Answers.SetResult();
+            await change;
+        }
+        finally
+        {
+            disk.Answers.TrySetResult();
+        }
+
+        await entities.TransactAsync(transaction => transaction.Get<Holder<Note>>("cold-in-transaction").AskAsync(new Note { Text = "a" }));
+        Assert.Null(await entities.States<Note>().GetAsync("cold-read"));
+        Assert.Equal(["cold-changed", "cold-in-transaction"], (await entities.States<Note>().FindAsync(note => note.Text, "a")).Items.Keys);
+        await HostCluster.UntilAsync(() => Task.FromResult(disk.FirstReads.Count(read => read.Key == "enote/cold-changed") >= Nodes.Length));
+        Assert.Contains(disk.FirstReads, read => read.Key == "enote/cold-read");
+        Assert.All(disk.FirstReads, read => Assert.Equal("prefetch", read.Thread));
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task Other_groups_go_on_while_a_shard_has_more_changes_than_can_wait_for_its_checkpoint(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, "store.memory-bytes = 16 MiB")
+        {
+            Machines = (_, machines) => machines.AddEntity<Holder<Note>>("note"),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        var disk = new Disk { HoldsCheckpoints = true };
+        await ReopenOnAsync(cluster, node: 1, disk);
+        var other = new KvClient(await cluster.ConnectAsync(), new GroupId(1));
+
+        Task changes = ChangeAsync();
+        try
+        {
+            for (int i = 0; i < 500; i++)
+            {
+                await other.PutAsync("other", "group"u8.ToArray());
+            }
+
+            Assert.False(changes.IsCompleted);
+        }
+        finally
+        {
+            disk.Answers.SetResult();
+        }
+
+        await changes;
+
+        async Task ChangeAsync()
+        {
+            for (int i = 0; i < 100; i++)
+            {
+                await entities.Get<Holder<Note>>($"{i}").AskAsync(new Note { Text = new string('x', 200_000) });
+            }
+        }
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task An_orderly_stop_leaves_no_call_to_replay(Host host)
+    {
+        await using HostCluster cluster = await Customers.StartAsync(host);
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(i => cluster.EntitiesOf(1).Get<Customer>($"{i}").AskAsync(new Rename("Anna"))));
+        Dictionary<GroupId, LogIndex> applied =
+            await cluster.OnCoreAsync(1, core => ShardsOf(core).ToDictionary(shard => shard.Id, shard => shard.Actor!.Engine.LastCommandEntry));
+
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1);
+
+        Assert.Equal(40, (await cluster.EntitiesOf(1).States<CustomerState>().ListAsync()).Items.Count);
+        Assert.Equal(
+            4, await cluster.OnCoreAsync(1, core => ShardsOf(core).Count(shard => shard.Actor!.Boundaries.SnapshotThrough >= applied[shard.Id])));
+    }
+
+    private static HostedGroup[] ShardsOf(NodeCore core) =>
+        [.. core.Replicas.All.Where(group => group.Actor is { IsStopped: false, Engine.State.Database: not null })];
+
+    private static async Task ReopenOnAsync(HostCluster cluster, int node, Disk disk)
+    {
+        await HostCluster.UntilAsync(() => cluster.OnCoreAsync(node, core => ShardsOf(core).Length == 4));
+        await cluster.OnCoreAsync(node, core =>
+        {
+            NodeStore store = core.Catalog.Store!;
+            store.Ports = store.Ports with { Engine = new Engine(store.Engine, disk), IsDiskSlow = () => true };
+            Array.ForEach(ShardsOf(core), shard => shard.Actor!.Break(new InvariantViolationException(StateDatabase.Usable, "to be reopened")));
+            return store;
+        });
+        await HostCluster.UntilAsync(() => Task.FromResult(disk.Opened.Count >= 4 * node));
+        await HostCluster.UntilAsync(() => cluster.OnCoreAsync(node, core => ShardsOf(core).Count(shard => shard.Actor!.HasCaughtUp) == 4));
+    }
+
+    public sealed class Note
+    {
+        [Indexed]
+        public string Text { get; set; } = "";
+    }
+
+    private sealed class Disk
+    {
+        public ConcurrentQueue<string> Opened { get; } = [];
+
+        public ConcurrentQueue<(string Key, string? Thread)> FirstReads { get; } = [];
+
+        public bool HoldsCheckpoints { get; init; }
+
+        public TaskCompletionSource Answers { get; } = new();
+    }
+
+    private sealed class Engine(IStoreEngine real, Disk disk) : IStoreEngine
+    {
+        public string? Obstacle => real.Obstacle;
+
+        public bool IsImmutable(string fileName) => real.IsImmutable(fileName);
+
+        public IEmbeddedDatabase Open(string folder, bool isNew, long cacheBytes)
+        {
+            disk.Opened.Enqueue(folder);
+            return new Database(real.Open(folder, isNew, cacheBytes), disk);
+        }
+    }
+
+    /// <summary>The first lookup of each row and index row of a "cold" entity goes to the disk.</summary>
+    private sealed class Database(IEmbeddedDatabase real, Disk disk) : IEmbeddedDatabase
+    {
+        private readonly ConcurrentDictionary<string, bool> _cached = new(StringComparer.Ordinal);
+
+        public byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key)
+        {
+            string name = Encoding.UTF8.GetString(key);
+            if (name is ['e' or 'i', ..] && name.Contains("note/cold", StringComparison.Ordinal) && _cached.TryAdd(name, true))
+            {
+                disk.FirstReads.Enqueue((name, Thread.CurrentThread.Name));
+                disk.Answers.Task.Wait();
+            }
+
+            return real.Get(pin, table, key);
+        }
+
+        public bool Scan(IDisposable? pin, byte table, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page) =>
+            real.Scan(pin, table, from, to, maxEntries, page);
+
+        public IDisposable Pin() => real.Pin();
+
+        public void Write(byte table, Action<IStoreWriter> write) => real.Write(table, write);
+
+        public void Checkpoint(string folder)
+        {
+            if (disk.HoldsCheckpoints)
+            {
+                disk.Answers.Task.Wait();
+            }
+
+            real.Checkpoint(folder);
+        }
+
+        public void Rewrite() => real.Rewrite();
+
+        public void Dispose() => real.Dispose();
+    }
+}
