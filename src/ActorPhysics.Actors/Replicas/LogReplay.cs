@@ -26,10 +26,11 @@ internal sealed class LogReplay(HistoryLog log, ConfigurationTrail configuration
         using var results = new AppliedBatch();
         ResultDigester digester = state.NewDigester();
         state.Incarnation = configurations.Newest.Incarnation;
+        var epochs = new EntryEpochs(_log, configurations, after);
         for (LogIndex index = after.Next; index <= through; index = index.Next)
         {
             LogEntry entry = reader?.EntryAt(_log, index) ?? _log[index];
-            var at = new Coordinate(configurations.Newest.Group, configurations.EpochOfEntryAt(entry.Position.Index), entry.Position.Epoch, entry.Position.Index);
+            var at = new Coordinate(configurations.Newest.Group, epochs.At(index), entry.Position.Epoch, entry.Position.Index);
             if (entry is not CommandEntry command)
             {
                 state.PassEntry(at, entry);

@@ -45,7 +45,7 @@ internal sealed class ReplicaHistory
             Entry = !log.Holds(entry) ? null : new()
             {
                 Position = EvidenceMapping.ToMessage(log[entry].Position),
-                ConfigEpoch = replica.Configurations.EpochOfEntryAt(entry).Value,
+                ConfigEpoch = new EntryEpochs(log, replica.Configurations, entry.Previous).At(entry).Value,
                 Content = ContentOf(log[entry]),
             },
         };

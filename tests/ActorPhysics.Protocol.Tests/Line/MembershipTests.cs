@@ -33,6 +33,22 @@ public sealed class MembershipTests
         Assert.Equal(ConfigEpoch.Founding, recovered.Configurations.EpochOfEntryAt(new LogIndex(2)));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void Entries_below_the_snapshot_keep_their_config_epochs_after_a_restart(ulong snapshot)
+    {
+        LogEntry[] entries = [Entry(At(1, 1)), new ConfigurationEntry(At(1, 2), Joint), new ConfigurationEntry(At(1, 3), Final), Entry(At(1, 4))];
+        GroupConfiguration[] inForce = [Founding, Joint, Final, Final];
+        RecoveredReplica recovered = Fold(new EntriesAppended(entries), Trims.Saved(inForce[snapshot - 1], At(1, snapshot)));
+
+        var epochs = new EntryEpochs(recovered.Log, recovered.Configurations, LogIndex.Zero);
+
+        Assert.Equal([1UL, 1, 2, 3], entries.Select(entry => epochs.At(entry.Position.Index).Value));
+    }
+
     [Fact]
     public void A_pruned_configuration_is_not_in_force_after_a_restart_either()
     {

@@ -129,6 +129,7 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
         LogIndex last = LogIndex.Min(through, replica.Boundaries.Applied);
         var answer = new ArchivedLog { Group = after.Group.Value };
         int chunkBytes = ChunkBytesOf(replica.Engine.Log);
+        var epochs = new EntryEpochs(replica.Engine.Log, replica.Configurations, after.Index);
         long bytes = 0;
         foreach (LogEntry entry in entries.TakeWhile(entry => entry.Position.Index <= last))
         {
@@ -150,7 +151,7 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
                 answer.BirthState = BirthStateOf(group.Settings, (entry as BarrierEntry)?.Sessions ?? group.Settings.Sessions);
             }
 
-            answer.Entries.Add(Encode(entry, replica.Configurations.EpochOfEntryAt(entry.Position.Index)));
+            answer.Entries.Add(Encode(entry, epochs.At(entry.Position.Index)));
         }
 
         if (answer.BirthState.IsEmpty && after.Index == LogIndex.Zero)
