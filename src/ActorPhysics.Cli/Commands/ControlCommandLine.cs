@@ -67,9 +67,16 @@ internal sealed class ControlCommandLine
             return ExitCodes.Done;
         }
 
-        ControlResult result = await change(control, Progress).ConfigureAwait(false);
-        ControlText.Print(result, IsJson(parsed));
-        return CodeOf(result);
+        try
+        {
+            ControlResult result = await change(control, Progress).ConfigureAwait(false);
+            ControlText.Print(result, IsJson(parsed));
+            return CodeOf(result);
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            throw new OperationCanceledException("the wait was interrupted; the cluster goes on with what it has begun", cancellation);
+        }
     }
 
     public static int CodeOf(ControlResult result) => result.Outcome switch

@@ -1,8 +1,10 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Queries;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
@@ -14,11 +16,16 @@ internal sealed class EntityImport(EntityRepairer repairer)
     private const int LinesAtOnce = 256;
     private const int BytesAtOnce = 1024 * 1024;
     private const int LinesPerReport = 10_000;
+    private const long MaxBlockedBytes = 256 * 1024 * 1024;
 
     private readonly long _began = Stopwatch.GetTimestamp();
 
     // Oldest first, each with its size and with the file's position after it.
     private readonly Queue<(Task Put, long Number, int Bytes, long Position)> _underWay = [];
+
+    // Lines whose unique value another entity had. Another line may free it.
+    private readonly ConcurrentDictionary<long, (EntityLine Line, string Refusal)> _blocked = [];
+    private long _blockedBytes;
     private int _bytesUnderWay;
     private long _changed;
     private long _unchanged;
@@ -50,12 +57,22 @@ internal sealed class EntityImport(EntityRepairer repairer)
                 await AwaitOldestAsync(fileBytes);
             }
 
-            return _bad == 0;
+            await RetryBlockedAsync(cancellation);
+            return _bad == 0 && _blocked.IsEmpty;
+        }
+        catch (Exception fault) when (fault is RequestException or OperationCanceledException && cancellation.IsCancellationRequested)
+        {
+            throw new OperationCanceledException("the import was interrupted; run it again to go on", cancellation);
         }
         finally
         {
             await stop.CancelAsync();
             await Task.WhenAll(_underWay.Select(each => each.Put)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach ((long number, (EntityLine line, string refusal)) in _blocked.OrderBy(each => each.Key))
+            {
+                Refuse(number, $"{line.Key.ToStringUtf8()}: {refusal}");
+            }
+
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
         }
     }
@@ -82,6 +99,25 @@ internal sealed class EntityImport(EntityRepairer repairer)
             await Console.Error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{_ended} lines done{share}, {rate:0.0} MB a second"));
         }
     }
+
+    /// <summary>Goes back and forth, so that a chain of lines that free each other's values takes one pass in either order.</summary>
+    private async Task RetryBlockedAsync(CancellationToken cancellation)
+    {
+        long changedBefore = 0;
+        for (bool isBackwards = false; _changed > changedBefore && !_blocked.IsEmpty; isBackwards = !isBackwards)
+        {
+            changedBefore = _changed;
+            _blockedBytes = 0;
+            await Console.Error.WriteLineAsync($"trying {_blocked.Count} lines again, whose unique values were taken");
+            foreach (long number in isBackwards ? _blocked.Keys.OrderDescending() : _blocked.Keys.Order())
+            {
+                _blocked.Remove(number, out (EntityLine Line, string) blocked);
+                await PutAsync(number, blocked.Line, cancellation);
+            }
+        }
+    }
+
+    private bool TryReserveRetry(EntityLine line) => !repairer.IsDryRun && Interlocked.Add(ref _blockedBytes, line.State.Length) <= MaxBlockedBytes;
 
     private IEnumerable<(long Number, EntityLine Line)> ReadLines(ByteLines lines)
     {
@@ -135,6 +171,10 @@ internal sealed class EntityImport(EntityRepairer repairer)
             {
                 Console.WriteLine(TerminalText.Escape($"would change {line.Key.ToStringUtf8()}"));
             }
+        }
+        catch (RefusedException refusal) when (UniqueValues.IsTaken(refusal, line.Key) && TryReserveRetry(line))
+        {
+            _blocked[number] = (line, refusal.Message);
         }
         catch (Exception fault) when (fault is RefusedException or EntityException)
         {

@@ -92,7 +92,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {
-            throw new FormatException($"It is no valid JSON. {fault.Message}", fault);
+            throw new FormatException($"It is not valid JSON. {fault.Message.Replace("LineNumber: 0 | ", "", StringComparison.Ordinal)}", fault);
         }
     }
 

@@ -66,15 +66,21 @@ internal static class UniqueValues
                 LockVersion = lockRow.Version,
                 Holders = { others },
                 TimeAnchor = TimeAnchors.Choose(search.ShardTimes, map.Kind, entity, lockKey),
-                Refusal = $"Another {type.Name} has the same {string.Join(" and ", index.Members.Select(member => member.Name))}.",
+                Refusal = $"{StartOfRefusal(type.Name)}{string.Join(" and ", index.Members.Select(member => member.Name))}.",
             });
         }
 
         return [.. claims];
     }
 
+    /// <summary>Whether a change of the entity was refused because another one has its value.</summary>
+    public static bool IsTaken(RefusedException refusal, ByteString entity) =>
+        refusal.Message.StartsWith(StartOfRefusal(entity.ToStringUtf8().Split('/')[0]), StringComparison.Ordinal);
+
     /// <summary>An outcome that gives a lock a new version.</summary>
     public static Outcome ChangeOfLock() => new() { State = ByteString.CopyFromUtf8("{}") };
+
+    private static string StartOfRefusal(string type) => $"Another {type} has the same ";
 
     /// <summary>A state that this build cannot read keeps the value that its JSON shows.</summary>
     private static ByteString InOwnForm(EntityType type, OrderedIndex index, ByteString state)

@@ -49,13 +49,26 @@ internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
             return ScalarConverters.NeedsExtension(unusual) ? unusual : throw new JsonException($"It is no {typeof(T).Name}.");
         }
 
-        object? value = _converter.Read(ref reader, typeof(T), types.Options);
+        object? value = typeof(T).IsEnum ? ReadEnum(ref reader) : _converter.Read(ref reader, typeof(T), types.Options);
         if (IsFloat || typeof(T) == typeof(decimal))
         {
             RequireAllDigits(reader.ValueSpan, (IUtf8SpanFormattable)value!);
         }
 
         return value;
+    }
+
+    /// <summary>The converter's own exception has no message.</summary>
+    private T? ReadEnum(ref Utf8JsonReader reader)
+    {
+        try
+        {
+            return _converter.Read(ref reader, typeof(T), types.Options);
+        }
+        catch (JsonException fault) when (reader.TokenType == JsonTokenType.String)
+        {
+            throw new JsonException($"{typeof(T).Name} has no value '{reader.GetString()}'.", fault);
+        }
     }
 
     /// <summary>The serializer rounds a number that was stored by a wider type.</summary>

@@ -101,6 +101,11 @@ public sealed class StateGraphTests
     }
 
     [Fact]
+    public void An_unknown_value_of_an_enum_is_named() => Assert.Contains(
+        "DayOfWeek has no value 'Someday'",
+        Assert.Throws<EntityException>(() => ValueCodec.Of(typeof(DayOfWeek), JsonRole.Reply).Decode("\"Someday\""u8)).Message);
+
+    [Fact]
     public void A_cycle_is_refused_as_it_always_was()
     {
         EntityType type = TypeOf<Shop>();

@@ -91,6 +91,26 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public async Task Lines_of_an_import_take_the_unique_values_that_other_lines_free()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(i => entities.Get<Customer>($"{i}").AskAsync(new Rename("Anna", $"{i}@shop"))));
+        await entities.Get<Customer>("holder").AskAsync(new Rename("Ben", "kept@shop"));
+        string file = Path.Combine(cluster.Folder, "customers.jsonl");
+        await File.WriteAllLinesAsync(file, [.. Enumerable.Range(0, 8).Select(i => Line($"{i}", $"{i + 1}@shop")), Line("rival", "kept@shop")]);
+
+        var import = await cluster.RunAsync("entities", "import", file, "--force");
+
+        Assert.Equal((1, "8 changed, 0 unchanged, 1 refused"), (import.ExitCode, import.Output.Trim()));
+        Assert.Contains("line 9: customer/rival: Another customer has the same", import.Errors);
+
+        static string Line(string id, string email) =>
+            $$$"""{"type":"customer","id":"{{{id}}}","state":{"tenant":"default","email":"{{{email}}}","name":"Anna"}}""";
+    }
+
+    [Fact]
     public async Task A_state_that_is_written_by_hand_gets_the_comparers_of_its_class()
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Shelf>("shelf"));
