@@ -79,10 +79,10 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly ITransport<LineMessage> _transport;
     private readonly PeerLinks _links;
     private readonly Prefetcher? _prefetcher;
+    private readonly ApplyScheduler _applying;
     private FinalSnapshot? _final;
     private ChangeWaiters? _waiters;
     private bool _doorOpen;
-    private bool _waitsToApply;
 
     // Whether the batch held more than replication, which leaves the state's size as it is.
     private bool _mayNeedCompaction;
@@ -116,6 +116,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _links = new PeerLinks(_engine, Replica, settings.Loop);
         Pager = replica.LogCache is { } cache && recovered.PageReader is { } reader ? new LogPager(this, settings.Loop, cache, reader) : null;
         _prefetcher = Prefetcher.For(this, settings.Loop);
+        _applying = new ApplyScheduler(this, settings.Loop);
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _catchUp = new CatchUpWatch(_engine);
         ArchiveHold = replica.MaxHeldLogBytes > 0 ? new ArchiveHold(_engine, replica) : null;
@@ -354,8 +355,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 _doorOpen = false;
                 break;
             case ApplyMail:
-                _waitsToApply = false;
-                _engine.ApplyNext();
+                _applying.OnTurn();
                 break;
             case JournalMail journal:
                 _log.OnNews(journal, _engine);
@@ -438,14 +438,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             _lockTimer.Start(LockQueue.Tick);
         }
 
-        if (_engine.ToApply is { } entries && !_waitsToApply)
-        {
-            _waitsToApply = true;
-            if (_engine.State.Database?.TryHurryCheckpoint(Loop, then: this) != true && Prefetcher?.TryRunEntries(entries, then: this) != true)
-            {
-                Loop.PostAfterOutput(this);
-            }
-        }
+        _applying.Review();
     }
 
     void ILoopWork.RunOnLoop() => Signal(ApplyMail.Instance);
