@@ -42,7 +42,10 @@ internal sealed class FinalSnapshot
     {
         (_replica, _journal, _loop, _order, _timer) = (replica, journal, loop, order, new WakeTimer(replica, loop));
         (_patienceEnds, _appended, _epoch) = (loop.Now + CommitPatience, replica.Boundaries.Appended, replica.Epoch);
-        Engine.IsStopping = true;
+
+        // A built-in machine's snapshot only shortens the next start. It serves on, since members that stop with this one may still write.
+        Engine.IsStopping = !Engine.State.Definition.IsBuiltIn;
+        _target = Engine.IsStopping ? null : replica.Boundaries.Applied;
         replica.Snapshots.HurryUntil(order.Timeout);
     }
 
@@ -63,7 +66,11 @@ internal sealed class FinalSnapshot
             return;
         }
 
-        PassOnLeadership();
+        if (Engine.IsStopping)
+        {
+            PassOnLeadership();
+        }
+
         if (_outcome is null)
         {
             Advance();

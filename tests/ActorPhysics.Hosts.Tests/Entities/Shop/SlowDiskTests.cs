@@ -102,7 +102,11 @@ public sealed class SlowDiskTests
         await Task.WhenAll(Enumerable.Range(0, 40).Select(i => cluster.EntitiesOf(1).Get<Customer>($"{i}").AskAsync(new Rename("Anna"))));
         Dictionary<GroupId, LogIndex> applied =
             await cluster.OnCoreAsync(1, core => ShardsOf(core).ToDictionary(shard => shard.Id, shard => shard.Actor!.Engine.LastCommandEntry));
+        NodeCore node = await cluster.OnCoreAsync(1, core => core);
 
+        // Members that stop together write to each other's shards until the end.
+        Assert.True(await FinalSnapshots.TakeAsync(node, work => _ = cluster.OnCoreAsync(1, _ => Record.Exception(work))));
+        await cluster.EntitiesOf(1).WithTimeout(Customers.Patience).Get<Customer>("0").AskAsync(new Rename("Ben"));
         await cluster.StopAsync(1);
         await cluster.StartAsync(1);
 
