@@ -48,7 +48,7 @@ public sealed class OutboxOperationTests : IDisposable
         await HostCluster.UntilAsync(
             () => Task.FromResult(logged.All(text => cluster.Transcript.Any(line => line.Contains(text, StringComparison.Ordinal)))));
         Assert.Single(cluster.Transcript, line => line.Contains(logged[0], StringComparison.Ordinal));
-        Assert.Contains(3.0, Gauge("actorphysics.queue.dead", "broken"));
+        await HostCluster.UntilAsync(() => Task.FromResult(Gauge("actorphysics.queue.dead", "broken").Contains(3.0)));
 
         Assert.StartsWith("paused 'broken' in 1 of 1 groups", await cluster.SucceedsAsync("outbox", "pause", "broken"), StringComparison.Ordinal);
         string health = await cluster.SucceedsAsync("health", "--strict");
@@ -142,7 +142,7 @@ public sealed class OutboxOperationTests : IDisposable
         }.StartAsync();
         await UntilQueuesAreAsync(cluster, "$entity 0/5, $timers 1/0");
         Assert.Contains("1 timer(s) are due, and the oldest is", await cluster.SucceedsAsync("health", "--strict"), StringComparison.Ordinal);
-        Assert.Contains(1.0, Gauge("actorphysics.queue.pending", OwedQueues.Timers));
+        await HostCluster.UntilAsync(() => Task.FromResult(Gauge("actorphysics.queue.pending", OwedQueues.Timers).Contains(1.0)));
 
         CliResult requeue = await cluster.RunAsync("outbox", "requeue", "--all");
         Assert.Equal(1, requeue.ExitCode);
