@@ -43,8 +43,8 @@ internal sealed class FinalSnapshot
         (_replica, _journal, _loop, _order, _timer) = (replica, journal, loop, order, new WakeTimer(replica, loop));
         (_patienceEnds, _appended, _epoch) = (loop.Now + CommitPatience, replica.Boundaries.Appended, replica.Epoch);
 
-        // A built-in machine's snapshot only shortens the next start. It serves on, since members that stop with this one may still write.
-        Engine.IsStopping = !Engine.State.Definition.IsBuiltIn;
+        // A built-in machine's checkpoint only shortens the next start. It serves on, since members that stop with this one may still write.
+        Engine.IsStopping = Engine.State.Definition is not { IsBuiltIn: true, Disk: not null };
         _target = Engine.IsStopping ? null : replica.Boundaries.Applied;
         replica.Snapshots.HurryUntil(order.Timeout);
     }
