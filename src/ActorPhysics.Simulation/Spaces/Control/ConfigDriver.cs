@@ -91,6 +91,8 @@ internal sealed class ConfigDriver : ISpaceDriver
         }
     }
 
+    public bool IsOperatorIdle => _operator.IsIdle;
+
     public void Plan(IEnumerable<ControlChange> changes, WorldTime from)
     {
         foreach (ControlChange change in changes)

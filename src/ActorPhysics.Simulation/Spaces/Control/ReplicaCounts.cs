@@ -14,6 +14,9 @@ internal sealed class ReplicaCounts(SpaceRun run, ConfigDriver driver, SeededRan
 {
     private const int MostReplicas = 5;
 
+    // An order for another number may still be on its way, and commit long after the faults.
+    private bool _isAsking;
+
     // The config book counts the changes.
     public IEnumerable<KeyValuePair<string, int>> Counts => [];
 
@@ -21,7 +24,7 @@ internal sealed class ReplicaCounts(SpaceRun run, ConfigDriver driver, SeededRan
     {
         get
         {
-            if (Space is not { } space || space.Description.Settings.Replicas != run.Plan.Replicas)
+            if ((_isAsking && !driver.IsOperatorIdle) || Space is not { } space || space.Description.Settings.Replicas != run.Plan.Replicas)
             {
                 return (Symptom.NoCommits, $"the space is not back at {run.Plan.Replicas} replicas");
             }
@@ -45,8 +48,10 @@ internal sealed class ReplicaCounts(SpaceRun run, ConfigDriver driver, SeededRan
     {
         bool isUnderFaults = run.Events.Now < default(WorldTime) + run.Plan.World.FaultPhase;
         int wanted = isUnderFaults ? FewestReplicas + random.Below(MostReplicas - FewestReplicas + 1) : run.Plan.Replicas;
+        _isAsking &= !driver.IsOperatorIdle;
         if (Space is { } space && space.Description.Settings.Replicas != wanted)
         {
+            _isAsking |= driver.IsOperatorIdle && wanted != run.Plan.Replicas;
             driver.AskIfIdle(new SetReplicas(space.Description.Name, wanted));
         }
 
