@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
@@ -31,6 +32,13 @@ public sealed class RestoredNodeTests
         Copy(cluster.FolderOf(3), cluster.FolderOf(30));
         await cluster.StartAsync(3);
 
+        // A restore shows only to those who have heard the run that it undoes. Node 3 may follow a leader long before that one hears it.
+        foreach (ulong group in Groups)
+        {
+            await MakeLeaderAsync(client, group, node: 3);
+            await MakeLeaderAsync(client, group, node: 2);
+        }
+
         // The second time the copy does not even know the replicas that are members.
         for (int round = 1; round <= 2; round++)
         {
@@ -58,19 +66,23 @@ public sealed class RestoredNodeTests
         Assert.Equal("2"u8.ToArray(), (await orders.GetAsync("count")).Result.Value!.Value.ToArray());
     }
 
+    /// <summary>The planner may be moving the leader too.</summary>
+    private static Task MakeLeaderAsync(ActorPhysicsClient client, ulong group, ulong node) => TestCluster.UntilAsync(
+        async () => await Record.ExceptionAsync(() => client.TransferLeadershipAsync(new GroupId(group), new NodeId(node))) is null);
+
     /// <summary>Waits until node 3 follows or leads each group as one of three voters, with an id above the given one.</summary>
     private static async Task<ReplicaId[]> VotersOnThirdNodeAsync(TestCluster cluster, ReplicaId[] above)
     {
         var found = new ReplicaId[Groups.Length];
         for (int i = 0; i < Groups.Length; i++)
         {
-            await TestCluster.UntilAsync(async () =>
+            await Eventually.HoldsAsync(async () =>
             {
                 GroupStatus? group = await cluster.FindGroupAsync(3, Groups[i]);
                 found[i] = group?.Replicas[0].Replica ?? default;
                 return group is { LeaderNode.Value: > 0, IsConfigurationCommitted: true, Configuration: { Stage: MembershipStage.Settled, Members.Length: 3 } now }
                     && now.MayLead(found[i]) && found[i].CompareTo(above[i]) > 0;
-            });
+            }, () => $"Group {Groups[i]} has {found[i]}.\n{string.Join('\n', cluster.Transcript)}");
         }
 
         return found;
