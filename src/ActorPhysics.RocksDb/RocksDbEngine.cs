@@ -18,10 +18,11 @@ internal sealed class RocksDbEngine : IStoreEngine
     // Level 0 is not compressed, since its files are soon rewritten. It collects 8 files or 384 MiB, because each merge rewrites the level below:
     // new events fall between old keys. Without the delay, RocksDB rewrites every new file of the last level once a fork releases its snapshot,
     // which happens at each checkpoint. A failed write is never resumed.
+    // The negative level is LZ4's acceleration, which saves much of a compaction's CPU time for a few percent of the disk.
     // The filter of a write buffer lets a read skip it, which matters while a burst of writes has left it full.
     private const string Tuning =
         "compression_per_level=kNoCompression:kLZ4Compression;level0_file_num_compaction_trigger=8;max_bytes_for_level_base=384M;"
-        + "bottommost_file_compaction_delay=3600;"
+        + "compression_opts={level=-4};bottommost_file_compaction_delay=3600;"
         + "write_buffer_size=64M;max_write_buffer_number=3;target_file_size_base=32M;"
         + "memtable_whole_key_filtering=true;"
         + "level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=64;max_open_files=256;table_cache_numshardbits=2;"
