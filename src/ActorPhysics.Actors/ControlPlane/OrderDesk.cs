@@ -149,7 +149,6 @@ public sealed class OrderDesk(
         courier.Fetch(group, fetch.Order, fetch.Sources, end => asker.Answer(end.Outcome, end.Detail));
     }
 
-    /// <summary>Any replica that has applied the giver's entry has the whole parcel; one that has not yet says so.</summary>
     private void ReadParcelAfterPrefetch(IOrderAsker asker, GroupId group, ReadParcelOperation read)
     {
         if (read is { Page: not null, OffsetBytes: 0 } && find(group)?.Prefetcher is { } prefetcher)
@@ -162,6 +161,7 @@ public sealed class OrderDesk(
         }
     }
 
+    /// <summary>Any replica that has applied the giver's entry has the whole parcel; one that has not yet says so.</summary>
     private void ReadParcel(IOrderAsker asker, GroupId group, ReadParcelOperation read)
     {
         read = read with { MaxBytes = Math.Min(read.MaxBytes, MostPieceBytes) };

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Prefetching;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
@@ -226,7 +227,7 @@ internal sealed class StateDatabase : IDisposable
             try
             {
                 // A backup or a digest scans a fork, and no loop waits for that.
-                using DiskWaits.Reading? timed = pin is null ? owner._node.Ports.Waits?.Begin() : null;
+                using DiskWaits.Reading? timed = pin is null || PrefetchThreads.IsCurrent ? owner._node.Ports.Waits?.Begin() : null;
                 return owner.Sound.Scan(pin, number, from, to, maxEntries, page);
             }
             catch (IOException fault)

@@ -17,6 +17,10 @@ internal sealed class PrefetchThreads : IBackgroundWorker
 
     public static PrefetchThreads Shared { get; } = new();
 
+    /// <summary>Whether the caller runs on one of these threads.</summary>
+    [field: ThreadStatic]
+    public static bool IsCurrent { get; private set; }
+
     public void Start(IBackgroundJob job, IEventLoop home)
     {
         lock (_jobs)
@@ -38,6 +42,7 @@ internal sealed class PrefetchThreads : IBackgroundWorker
 
     private void Work()
     {
+        IsCurrent = true;
         while (true)
         {
             RunNext();
