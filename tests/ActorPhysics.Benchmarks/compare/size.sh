@@ -111,7 +111,9 @@ step_split() {
   grow "new orders during a split" cli split entities 1 --wait 3600
   local split=$seconds
   grow "new orders during a merge" cli merge entities 1 --wait 3600
-  figure "elections meanwhile" "$(elections)"
+  # The new shard's first election proves that the count works.
+  [ "$NODES" = 1 ] || [ "$(elections)" -gt 0 ] || { tell "the logs show no election of the new shard"; exit 1; }
+  figure "elections meanwhile, with the new shard's first" "$(elections)"
   log_level Warning
   grow "new orders without either" sleep "$split"
   usage "after the split and the merge"
@@ -163,13 +165,14 @@ deploy() { # build, title
   start_all
   load "warm-up" 64 $orders sleep "$WARMUP" >&2
   load "$2" 64 $orders sleep "$SECS"
-  figure "left of that" "$(cli entities list | grep '^order:')"
+  [ "$1" = entity ] || figure "left of that" "$(cli entities list | grep '^order:')"
 }
-# Until a shard has built its indexes, all its states count as outdated.
-is_index_built() { cli entities list | awk '$1 == "order:" && $NF == "rewrite" && $(NF - 3) == $2 { exit 1 }'; }
+# Until a shard has built its indexes, all its states count as outdated. The other shards end at about the same time as the first.
+has_any_shard_built_index() { cli entities list | awk '$1 == "order:" && $NF == "rewrite" && $(NF - 3) == $2 { exit 1 }'; }
 step_deploy() {
+  deploy entity "changes after the same build is deployed"
   deploy entity-indexed "changes while an index is built"
-  until is_index_built; do sleep 2; done
+  until has_any_shard_built_index; do sleep 2; done
   deploy entity-migrating "changes while a migration sweeps"
 }
 
