@@ -29,7 +29,8 @@ public sealed partial class FeatureTests
     private static readonly string LargeState = $$"""{"name":"secret-name!","padding":"{{new string('a', 3000)}}","count":0}""";
 
     // These have rows only in the middle of a large job, or under an earlier version of the machine.
-    private static readonly EntityTable[] Transient = [EntityTable.Erasures, EntityTable.ErasedInFeed, EntityTable.AwaitedAnswers];
+    private static readonly EntityTable[] Transient =
+        [EntityTable.Erasures, EntityTable.ErasedInFeed, EntityTable.AwaitedAnswers, EntityTable.TimerCancellations];
 
     private static readonly Table[] Tables = [.. Feature.All.SelectMany(feature => feature.Tables)];
     private static readonly Table[] Moving = Array.FindAll(Tables, table => table.MovesWithEntity);

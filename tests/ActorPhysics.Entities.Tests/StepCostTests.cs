@@ -44,6 +44,21 @@ public sealed class StepCostTests
         Assert.Equal(Entities - 100, _shard.Machine.Tables.Catalog.Rows[0].Entities);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_many_timers_of_one_entity_go_in_steps(bool erases)
+    {
+        foreach (int[] names in Enumerable.Range(0, Entities).Chunk(200))
+        {
+            _shard.Commit("t/many", TestShard.Setting([.. names.Select(name => TestShard.Timer($"{name}", TestShard.Start + 60_000))]));
+        }
+
+        WithinBudget(() => _shard.Commit("t/many", new Outcome { Deleted = true, Erases = erases }));
+        FinishJobs();
+        Assert.Equal(Entities, _shard.Machine.Tables.Catalog.Rows[0].Timers);
+    }
+
     [Fact]
     public void An_index_is_built_and_dropped_in_steps()
     {

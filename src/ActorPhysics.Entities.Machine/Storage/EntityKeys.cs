@@ -24,6 +24,7 @@ internal enum EntityTable : byte
     Gathers = (byte)'j',
     OrderedIndexes = (byte)'k',
     Lanes = (byte)'l',
+    TimerCancellations = (byte)'m',
     NamedCalls = (byte)'n',
     Followers = (byte)'o',
     ErasedInFeed = (byte)'p',

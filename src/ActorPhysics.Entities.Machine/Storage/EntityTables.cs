@@ -34,6 +34,7 @@ internal sealed class EntityTables
         Deadlines = new TimedTable(store, EntityTable.Deadlines, origin?.Deadlines);
         DroppedCollections = new TimedTable(store, EntityTable.DroppedCollections, origin?.DroppedCollections);
         Erasures = new TimedTable(store, EntityTable.Erasures, origin?.Erasures);
+        TimerCancellations = new TimedTable(store, EntityTable.TimerCancellations, origin?.TimerCancellations);
         Lanes = new Lanes(this);
         Rows = new EntityRows(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
@@ -56,6 +57,8 @@ internal sealed class EntityTables
 
     /// <summary>Those that are not finished, by their clocks.</summary>
     public TimedTable Erasures { get; }
+
+    public TimedTable TimerCancellations { get; }
 
     public Lanes Lanes { get; }
 

@@ -54,6 +54,9 @@ internal static class EntityRequests
     /// <summary>From this version on, a commit trims a bounded part of the feed of changes, also after a merge has doubled that.</summary>
     public const int BoundedTrimVersion = 9;
 
+    /// <summary>From this version on, a deletion removes an entity's timers in bounded steps.</summary>
+    public const int TimerJobVersion = 10;
+
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
     public const int MaxQuestions = 256;
 

@@ -84,7 +84,7 @@ internal static class ClockRepair
     {
         ulong now = context.Time.UnixMilliseconds;
         ulong setAt = timer.SetAt != 0 ? timer.SetAt : RenewalOf(timer);
-        if (setAt <= now + ClockSkew.MaxMs || timer.IsDead)
+        if (setAt <= now + ClockSkew.MaxMs || timer.IsDead || TimerCancellations.IsVoid(tables, entity, timer))
         {
             return;
         }

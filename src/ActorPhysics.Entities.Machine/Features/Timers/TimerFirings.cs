@@ -14,6 +14,12 @@ internal static class TimerFirings
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(key);
             TimerRow timer = TimerRows.FindDue(tables, key);
+            if (TimerCancellations.IsVoid(tables, entity, timer))
+            {
+                TimerRows.Remove(tables, entity, timer.Name);
+                continue;
+            }
+
             if (ClockReturn.TryCorrect(tables, context, entity, timer))
             {
                 continue;

@@ -11,7 +11,8 @@ internal static class TimerRows
 {
     /// <summary>Null if the firing has taken effect, or its timer was cancelled or set again.</summary>
     public static TimerRow? FindAwaited(EntityTables tables, ReadOnlySpan<byte> entity, Origin firing) =>
-        tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser) is { } timer && timer.Token == firing.TimerToken ? timer : null;
+        tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser) is { } timer && timer.Token == firing.TimerToken
+        && !TimerCancellations.IsVoid(tables, entity, timer) ? timer : null;
 
     public static bool HasDead(EntityTables tables, ReadOnlySpan<byte> entity) => ReadAll(tables, entity).Exists(timer => timer.IsDead);
 
@@ -107,18 +108,32 @@ internal static class TimerRows
                 type.FiredTimers--;
                 TimerFirings.Hasten(tables, entity, timer);
             }
+
+            // The job of the erasure would no longer find it.
+            if (TimerCancellations.IsErased(tables, entity, timer))
+            {
+                RemoveDeadLetter(tables, entity, timer);
+            }
         }
 
         return timer;
     }
 
+    public static void RemoveDeadLetter(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer) =>
+        DeadLetters.Remove(tables, OwedKeys.Dead((timer.IsDead ? EffectIds.OfFiring(entity, timer) : timer.DeadLetter).Span, entity));
+
     public static List<TimerRow> ReadAll(EntityTables tables, ReadOnlySpan<byte> entity, int most = int.MaxValue)
     {
         byte[] prefix = KeyOf(entity, "");
+        ulong lastVoid = TimerCancellations.LastVoidToken(tables, entity);
         List<TimerRow> timers = [];
         for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); timers.Count < most && row.MoveNext();)
         {
-            timers.Add(TimerRow.Parser.ParseFrom(row.Value));
+            TimerRow timer = TimerRow.Parser.ParseFrom(row.Value);
+            if (timer.Token > lastVoid)
+            {
+                timers.Add(timer);
+            }
         }
 
         return timers;

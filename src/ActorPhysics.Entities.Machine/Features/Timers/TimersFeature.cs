@@ -14,18 +14,34 @@ internal sealed class TimersFeature : Feature
     [
         Table.BesideState(EntityTable.Timers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing) with { IsCounted = true },
         Table.BesideState(EntityTable.DueTimers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
+        Table.BesideState(EntityTable.TimerCancellations, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
     ];
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
+        if (write.Context.MachineVersion >= EntityRequests.TimerJobVersion)
+        {
+            TimerCancellations.Begin(write.Tables, write.Entity, erases: true);
+            return;
+        }
+
         foreach (TimerRow timer in TimerRows.ReadAll(write.Tables, write.Entity))
         {
-            ReadOnlySpan<byte> firing = (timer.IsDead ? EffectIds.OfFiring(write.Entity, timer) : timer.DeadLetter).Span;
-            DeadLetters.Remove(write.Tables, OwedKeys.Dead(firing, write.Entity));
+            TimerRows.RemoveDeadLetter(write.Tables, write.Entity, timer);
         }
     }
 
-    public override void OnDelete(in EntityWrite write) => TimerRows.CancelAll(write.Tables, write.Entity);
+    public override void OnDelete(in EntityWrite write)
+    {
+        if (write.Context.MachineVersion >= EntityRequests.TimerJobVersion)
+        {
+            TimerCancellations.Begin(write.Tables, write.Entity, erases: false);
+        }
+        else
+        {
+            TimerRows.CancelAll(write.Tables, write.Entity);
+        }
+    }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
@@ -70,12 +86,13 @@ internal sealed class TimersFeature : Feature
         }
     }
 
-    public override ulong NextDue(EntityTables tables) => tables.DueTimers.Earliest;
+    public override ulong NextDue(EntityTables tables) => tables.TimerCancellations.IsEmpty ? tables.DueTimers.Earliest : AtOnce;
 
     public override void Step(EntityTables tables, in ApplyContext context)
     {
         if (context.MachineVersion >= EntityRequests.SchedulerVersion)
         {
+            TimerCancellations.Step(tables);
             TimerFirings.FireDue(tables, context, DuePerStep);
         }
     }
