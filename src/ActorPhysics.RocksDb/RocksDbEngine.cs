@@ -15,6 +15,10 @@ internal sealed class RocksDbEngine : IStoreEngine
     // Larger blocks make compactions cheaper, and single reads from the disk dearer.
     private const int BlockBytes = 16 * 1024;
 
+    // A file with so many deletions close together is compacted at once, since scans must pass them. That rewrites the levels below it, so the
+    // number must be far above what the trimming of a feed leaves in every flush.
+    private const int DenseDeletions = 100_000;
+
     // Level 0 is not compressed, since its files are soon rewritten. It collects 8 files or 384 MiB, because each merge rewrites the level below:
     // new events fall between old keys. Without the delay, RocksDB rewrites every new file of the last level once a fork releases its snapshot,
     // which happens at each checkpoint. A failed write is never resumed.
@@ -86,7 +90,7 @@ internal sealed class RocksDbEngine : IStoreEngine
         var shared = new SharedOptions(Native.OptionsCreate(), Native.ReadoptionsCreate(), Native.WriteoptionsCreate());
         Native.OptionsSetBlockBasedTableFactory(shared.Database, table);
         Native.OptionsSetWriteBufferManager(shared.Database, Native.WriteBufferManagerCreateWithCache(cacheBytes / 3 * 2, cache, allowStall: 0));
-        Native.OptionsAddCompactOnDeletionCollectorFactoryDelRatio(shared.Database, window: 1000, deletions: 500, ratio: 0.5);
+        Native.OptionsAddCompactOnDeletionCollectorFactoryDelRatio(shared.Database, window: 2 * DenseDeletions, DenseDeletions, ratio: 0.5);
 
         // The group's log is the write-ahead log.
         Native.WriteoptionsDisableWal(shared.Write, 1);
