@@ -48,9 +48,11 @@ cli() { "$(release src/ActorPhysics.Cli actorphysics)" "$@" --nodes "$(seq -s , 
 figure() { printf '%-52s %s\n' "$1" "$2"; }
 seconds_since() { jq -n "($(date +%s.%N) - $1) * 10 | round / 10"; }
 
-# Only an election begins with a pre-vote; a planned change of leader does not. The nodes reload their settings.
-log_level() { sed -i -E "s/\"Akka\": \"\w+\"/\"Akka\": \"$1\"/" "$data"/n?/appsettings.json; }
-elections() { cat "$data"/n?.log | grep -c 'the pre-vote was won' || true; }
+# Only an election begins with a pre-vote; a planned change of leader does not. This counts those of the groups that the cluster began with.
+pre_votes() {
+  http "http://127.0.0.1:520[1-$NODES]/metrics" |
+    awk '/role="PreCandidate"/ && /group="(config|entities\/sh[1-4])"/ { sum += $2 } END { print sum + 0 }'
+}
 
 launch_node() { # number
   local alone=()
@@ -107,14 +109,11 @@ grow() {
   perhaps_added=$((perhaps_added + $(tail -n 1 "$data/load" | jq .sent)))
 }
 step_split() {
-  log_level Information
+  local before=$(pre_votes)
   grow "new orders during a split" cli split entities 1 --wait 3600
   local split=$seconds
   grow "new orders during a merge" cli merge entities 1 --wait 3600
-  # The new shard's first election proves that the count works.
-  [ "$NODES" = 1 ] || [ "$(elections)" -gt 0 ] || { tell "the logs show no election of the new shard"; exit 1; }
-  figure "elections meanwhile, with the new shard's first" "$(elections)"
-  log_level Warning
+  figure "pre-votes before the split; after the merge" "$before; $(pre_votes)"
   grow "new orders without either" sleep "$split"
   usage "after the split and the merge"
 }
