@@ -70,11 +70,10 @@ public sealed class SlowDiskTests
         Task changes = ChangeAsync();
         try
         {
-            for (int i = 0; i < 500; i++)
-            {
-                await other.PutAsync("other", "group"u8.ToArray());
-            }
-
+            await HostCluster.UntilAsync(() => cluster.OnCoreAsync(1, core => Array.Exists(ShardsOf(core), shard =>
+                shard.Actor!.Engine is { ToApply: not null, State.Database: { } database }
+                && database.Machine.WaitingBytes >= core.Catalog.Store!.LogBytesPerSnapshot / 2)));
+            await other.PutAsync("other", "group"u8.ToArray());
             Assert.False(changes.IsCompleted);
         }
         finally
@@ -102,17 +101,28 @@ public sealed class SlowDiskTests
         await Task.WhenAll(Enumerable.Range(0, 40).Select(i => cluster.EntitiesOf(1).Get<Customer>($"{i}").AskAsync(new Rename("Anna"))));
         Dictionary<GroupId, LogIndex> applied =
             await cluster.OnCoreAsync(1, core => ShardsOf(core).ToDictionary(shard => shard.Id, shard => shard.Actor!.Engine.LastCommandEntry));
-        NodeCore node = await cluster.OnCoreAsync(1, core => core);
 
-        // Members that stop together write to each other's shards until the end.
-        Assert.True(await FinalSnapshots.TakeAsync(node, work => _ = cluster.OnCoreAsync(1, _ => Record.Exception(work))));
-        await cluster.EntitiesOf(1).WithTimeout(Customers.Patience).Get<Customer>("0").AskAsync(new Rename("Ben"));
         await cluster.StopAsync(1);
         await cluster.StartAsync(1);
 
         Assert.Equal(40, (await cluster.EntitiesOf(1).States<CustomerState>().ListAsync()).Items.Count);
         Assert.Equal(
             4, await cluster.OnCoreAsync(1, core => ShardsOf(core).Count(shard => shard.Actor!.Boundaries.SnapshotThrough >= applied[shard.Id])));
+    }
+
+    /// <summary>Members that stop together write to each other's shards until the end.</summary>
+    [Fact]
+    public async Task A_shard_still_serves_after_its_last_checkpoint()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        await entities.Get<Customer>("0").AskAsync(new Rename("Anna"));
+        NodeCore node = await cluster.OnCoreAsync(1, core => core);
+
+        Assert.True(await FinalSnapshots.TakeAsync(node, work => _ = cluster.OnCoreAsync(1, _ => Record.Exception(work))));
+        await entities.Get<Customer>("0").AskAsync(new Rename("Ben"));
+
+        Assert.Equal("Ben", (await entities.States<CustomerState>().GetAsync("0"))!.Name);
     }
 
     private static HostedGroup[] ShardsOf(NodeCore core) =>
