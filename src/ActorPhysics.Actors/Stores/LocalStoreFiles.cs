@@ -14,7 +14,7 @@ internal sealed class LocalStoreFiles : StoreFiles
 
     public override bool HasFolder(string folder) => Directory.Exists(folder);
 
-    public override void CreateFolder(string folder) => Directory.CreateDirectory(folder);
+    public override void CreateFolder(string folder) => OwnerOnly.CreateFolder(folder);
 
     public override string[] FoldersIn(string folder) => Directory.GetDirectories(folder);
 

@@ -19,6 +19,7 @@ internal static class SqliteDurability
 
     private static void Prepare(DbConnection connection, SqliteSync sync)
     {
+        OwnerOnly.RestrictIfEmpty(connection.DataSource);
         using DbCommand command = connection.CreateCommand();
         command.CommandText = "PRAGMA busy_timeout = 5000";
         command.ExecuteNonQuery();

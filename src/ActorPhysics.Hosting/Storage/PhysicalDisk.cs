@@ -30,7 +30,7 @@ internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
                 return;
             }
 
-            Directory.CreateDirectory(path);
+            OwnerOnly.CreateFolder(path);
             foreach (string parent in FileSync.ParentsToSync(path))
             {
                 SyncFolder(parent);
