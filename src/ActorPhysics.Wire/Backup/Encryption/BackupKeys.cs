@@ -1,0 +1,89 @@
+namespace ActorPhysics.Wire.Backup;
+
+/// <summary>The keys of a key file. The first encrypts, and all decrypt. See docs/operations/backup-encryption.md.</summary>
+internal sealed class BackupKeys
+{
+    public const string Variable = "ACTORPHYSICS_BACKUP_KEY_FILE";
+
+    private readonly string? _file;
+    private readonly List<BackupKey> _keys;
+
+    private BackupKeys(string? file, List<BackupKey> keys)
+    {
+        _file = file;
+        _keys = keys;
+    }
+
+    public static BackupKeys None { get; } = new(file: null, []);
+
+    /// <summary>Null if backups are not encrypted.</summary>
+    public BackupKey? Current => _keys.FirstOrDefault();
+
+    /// <param name="file">Null for the one that the environment names, if it does.</param>
+    /// <exception cref="ArgumentException">The file is unreadable or malformed. The message repeats none of its content.</exception>
+    public static BackupKeys Load(string? file = null)
+    {
+        file = string.IsNullOrWhiteSpace(file) ? Environment.GetEnvironmentVariable(Variable) : file;
+        if (string.IsNullOrWhiteSpace(file))
+        {
+            return None;
+        }
+
+        List<BackupKey> keys = [];
+        foreach ((int index, string line) in ReadLines(file).Index())
+        {
+            if (line.Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is [_, ..] words)
+            {
+                keys.Add(Parse(words) ?? throw new ArgumentException(
+                    $"Line {index + 1} of the backup's key file '{file}' must have a name of up to {BackupKey.MaxNameLength} letters, digits, "
+                    + $"'-', '_' and '.', then a space, and then {BackupKey.SecretBytes} random bytes in Base64."));
+            }
+        }
+
+        return keys.Count > 0 ? new BackupKeys(file, keys) : throw new ArgumentException($"The backup's key file '{file}' has no key.");
+    }
+
+    /// <param name="subject">What needs the key, as the start of a sentence.</param>
+    /// <exception cref="IOException">There is no such key. That is no damage, so nothing may replace or pass over the data.</exception>
+    public BackupKey Require(string name, ulong fingerprint, string subject)
+    {
+        if (_keys.Find(key => key.Fingerprint == fingerprint) is { } found)
+        {
+            return found;
+        }
+
+        string needed = $"{subject} is encrypted with the key {BackupKey.Describe(name, fingerprint)}";
+        if (_file is null)
+        {
+            throw new IOException($"{needed}. Set {Variable} to a file that has it.");
+        }
+
+        throw new IOException(_keys.Exists(key => key.Name == name)
+            ? $"{needed}, and '{_file}' has a different key of that name."
+            : $"{needed}, and '{_file}' has only {string.Join(", ", _keys)}.");
+    }
+
+    private static string[] ReadLines(string file)
+    {
+        try
+        {
+            return File.ReadAllLines(file);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // Each key ends with this character, and must not reach a log.
+            throw new ArgumentException(file.Contains('=', StringComparison.Ordinal)
+                ? $"The backup's key file cannot be read. {Variable} and archive.key-file take the path of a file, and not a key."
+                : $"The backup's key file cannot be read: {fault.Message}");
+        }
+    }
+
+    private static BackupKey? Parse(string[] words)
+    {
+        byte[] secret = new byte[BackupKey.SecretBytes];
+        return words is [string name, string encoded] && BackupKey.IsName(name)
+            && Convert.TryFromBase64String(encoded, secret, out int length) && length == secret.Length
+            ? new BackupKey(name, secret)
+            : null;
+    }
+}
