@@ -67,7 +67,8 @@ internal sealed record RestoreSettings(string ClusterId, string Folder)
         options.RestoreFrom ?? application.GetString("actorphysics.cluster.restore-from"),
         options.RestoreTo ?? application.GetString("actorphysics.cluster.restore-to"),
         options.RestoreHeld ?? application.GetBoolean("actorphysics.cluster.restore-held"),
-        options.Archive ?? application.GetString("actorphysics.archive.address"));
+        options.Archive ?? application.GetString("actorphysics.archive.address"),
+        application.GetString("actorphysics.archive.key-file"));
 
     private static PhysicsConfigurationException Refusal(string reason) => new($"{nameof(ActorPhysicsOptions)}.{nameof(ActorPhysicsOptions.RestoreFrom)}: {reason}");
 }

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -8,7 +8,7 @@ using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;
 
-/// <summary>Shows to which times an archive of continuous backup can restore, or hands it to another copy of its cluster.</summary>
+/// <summary>Describes, checks or prunes an archive of continuous backup, or hands it to another copy of its cluster.</summary>
 internal static class ArchiveCommand
 {
     public static Command Create()
@@ -20,14 +20,35 @@ internal static class ArchiveCommand
         {
             Description = "Let the cluster at --nodes go on with an archive that a copy of it has written, or that is newer than its disks.",
         };
+        var check = new Option<bool>("--check") { Description = "Read every object first, and exit with 1 if one is damaged or missing." };
+        var prune = new Option<string?>("--prune-before")
+        {
+            Description = "Delete failed uploads, and what only times before this one need. "
+                + $"Give it as 2027-01-31T14:05:00Z, or '{ArchiveTime.Latest}'.",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "With --prune-before: only say what would be deleted." };
         var access = new ClusterAccess();
-        var command = new Command("archive", Description) { address, takeOver, json };
+        var command = new Command("archive", Description) { address, check, prune, dryRun, takeOver, json };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
             using IArchiveStore store = ArchiveStores.Open(parsed.GetRequiredValue(address));
-            var archive = new ArchiveObjects(store, cancellation);
-            ArchiveTail tail = await ArchiveTail.ReadAsync(archive);
+            var archive = new ArchiveObjects(store, cancellation)
+            {
+                Keys = BackupKeys.Load(),
+                ReadRetries = parsed.GetValue(check) ? ArchiveObjects.PatientRetries : [],
+            };
+            if (parsed.GetValue(dryRun) && (parsed.GetValue(prune) is null || parsed.GetValue(takeOver)))
+            {
+                throw new ArgumentException("--dry-run needs --prune-before, and does not apply to --take-over");
+            }
+
+            if (parsed.GetValue(prune) is { } time)
+            {
+                await ArchivePruning.RunAsync(archive, ArchiveTime.Parse(time), parsed.GetValue(dryRun));
+            }
+
+            ArchiveTail tail = await ArchiveTail.ReadAsync(archive, parsed.GetValue(check) ? await CheckAsync(archive) : null);
             if (tail.Bases.IsEmpty)
             {
                 string reason = await archive.ListBasesAsync() is [] ? "" : " None of its bases is whole, and 'restore --verify' says why.";
@@ -41,73 +62,33 @@ internal static class ArchiveCommand
                 tail = await ArchiveTail.ReadAsync(archive);
             }
 
-            string cluster = tail.LastWhole?.Manifest.Cluster ?? "";
             if (parsed.GetValue(json))
             {
-                JsonText.Print(JsonOf(cluster, tail));
+                JsonText.Print(ArchiveSummary.JsonOf(tail));
             }
             else
             {
-                await PrintAsync(cluster, tail, archive);
+                await ArchiveSummary.PrintAsync(tail, archive);
             }
 
-            return ExitCodes.Done;
+            return parsed.GetValue(check) && tail.Damage.Findings is not [] ? ExitCodes.Failed : ExitCodes.Done;
         });
         return command;
+    }
+
+    private static async Task<Wire.Protos.CheckReport> CheckAsync(ArchiveObjects archive)
+    {
+        ArchiveCheck check = await ArchiveCheck.OpenAsync(archive);
+        return await check.RunAsync(new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
     }
 
     private static async Task TakeOverAsync(ActorPhysicsClient client, IArchiveStore store, CancellationToken cancellation)
     {
         var usual = new ArchiveSettings();
-        var policy = new ArchivePolicy(usual.Interval, usual.BaseInterval, usual.Retention);
+        var policy = new ArchivePolicy(usual.Interval, usual.BaseInterval, usual.Retention) { Keys = BackupKeys.Load() };
         var archiver = new Archiver(client, store, policy, new() { Name = $"after a take-over from {Environment.MachineName}" }, cancellation);
         await Console.Error.WriteLineAsync(await archiver.TakeOverAsync()
             ? "The cluster has taken the archive over. It is backed up once it has stored a new base, which 'actorphysics health' shows."
             : "The archive has this cluster's history already. Nothing was changed.");
-    }
-
-    private static JsonObject JsonOf(string cluster, ArchiveTail tail) => new()
-    {
-        ["cluster"] = cluster,
-        ["writer"] = tail.LastWhole?.Writer?.Name,
-        ["earliest"] = ArchiveTime.Text(tail.Bases[0].TakenAt),
-        ["latest"] = ArchiveTime.Text(tail.Restorable),
-        ["bases"] = JsonText.ArrayOf(tail.Bases, each => ArchiveTime.Text(each.TakenAt)),
-        ["gaps"] = JsonText.ArrayOf(tail.Gaps, gap => new JsonObject
-        {
-            ["from"] = ArchiveTime.Text(gap.From),
-            ["until"] = gap.IsOpen ? null : ArchiveTime.Text(gap.Until),
-            ["reason"] = gap.Reason,
-        }),
-    };
-
-    private static async Task PrintAsync(string cluster, ArchiveTail tail, ArchiveObjects archive)
-    {
-        Console.WriteLine($"cluster: {cluster}");
-        Console.WriteLine($"restores to times from {ArchiveTime.Text(tail.Bases[0].TakenAt)} to {ArchiveTime.Text(tail.Restorable)}");
-        foreach (ArchiveGap gap in tail.Gaps)
-        {
-            Console.WriteLine($"gap: {TerminalText.Escape(gap.ToString())}");
-        }
-
-        foreach (BaseName each in tail.Bases)
-        {
-            Console.WriteLine($"base: {ArchiveTime.Text(each.TakenAt)}");
-            if (await archive.FindWholeAsync(each.ToString(), Wire.Protos.ArchivedBytes.Parser) is { } file
-                && BaseName.Parse(file.FullBase) is { } full)
-            {
-                Console.WriteLine($"  {file.Length:N0} bytes of differences from {ArchiveTime.Text(full.TakenAt)}");
-            }
-        }
-
-        if (tail.LastWhole?.Writer is { } writer)
-        {
-            Console.WriteLine($"written by: {TerminalText.Escape(writer.Name)}");
-        }
-
-        if ((tail.MissingPoint ?? (tail.Last is null ? tail.Number : null)) is { } point)
-        {
-            Console.WriteLine($"warning: the object '{ArchiveNames.Point(point)}' is damaged or missing, or is another cluster's");
-        }
     }
 }

@@ -55,6 +55,11 @@ internal static class BackupCommands
                 await Console.Error.WriteLineAsync($"warning: there is no space '{space}' to skip").ConfigureAwait(false);
             }
 
+            if (BackupKeys.Load().Current is { } key)
+            {
+                await Console.Error.WriteLineAsync($"encrypted with the key {key}").ConfigureAwait(false);
+            }
+
             return Report("saved", new FileInfo(path).Length, summary, folder: null, parsed.GetValue(json));
         });
         return command;

@@ -13,7 +13,7 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
 
     /// <summary>The first use checks the whole backup.</summary>
     public BackupSections Sections => field ??= ArchiveReader.IsArchive(address) ? OpenArchive()
-        : time is null ? BackupSections.OfFile(address)
+        : time is null ? OpenFile()
         : throw new ArgumentException($"--at needs an archive of continuous backup, and '{address}' is none.");
 
     public long SizeBytes => ArchiveReader.IsArchive(address) ? Sections.Manifest.Groups.Sum(Sections.SizeOf) : new FileInfo(address).Length;
@@ -37,6 +37,22 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
         _store?.Dispose();
     }
 
+    private BackupSections OpenFile()
+    {
+        var sections = BackupSections.OfFile(address);
+        using Stream file = BackupReader.OpenFile(address);
+        if (file is DecryptingStream { Key: var key })
+        {
+            Console.Error.WriteLine($"decrypting with the key {key}");
+        }
+        else if (BackupKeys.Load().Current is not null)
+        {
+            Console.Error.WriteLine("warning: The file is not encrypted, so the key cannot show that nobody has changed it.");
+        }
+
+        return sections;
+    }
+
     private BackupSections OpenArchive()
     {
         (ArchiveReader reader, RestoreChoice choice, GroupSpool spool) = Choose();
@@ -49,7 +65,8 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
     {
         Core.Time.LogTime? asked = ArchiveTime.Parse(time ?? ArchiveTime.Latest);
         _store = ArchiveStores.Open(address);
-        var reader = new ArchiveReader(new ArchiveObjects(_store, cancellation) { ReadRetries = ArchiveObjects.PatientRetries });
+        var archive = new ArchiveObjects(_store, cancellation) { Keys = BackupKeys.Load(), ReadRetries = ArchiveObjects.PatientRetries };
+        var reader = new ArchiveReader(archive);
         RestoreChoice choice = reader.Find(asked);
         Console.Error.WriteLine($"reading the restore point of {ArchiveTime.Text(choice.Manifest.TakenAt)}");
         foreach (string warning in choice.Warnings)

@@ -7,12 +7,14 @@ namespace ActorPhysics.Hosting.Backup;
 public static class BackupFile
 {
     /// <summary>Writes a backup beside <paramref name="path"/> and renames it when it is durable, so a failure keeps an earlier backup of that name.</summary>
+    /// <remarks>If <c>ACTORPHYSICS_BACKUP_KEY_FILE</c> is set, the file is encrypted. See docs/operations/backup-encryption.md.</remarks>
     /// <param name="write">Writes the content: <c>BackupClient.WriteAsync</c>.</param>
-    /// <exception cref="ArgumentException">Something other than a backup has that name.</exception>
+    /// <exception cref="ArgumentException">Something other than a backup has that name, or the key file cannot be used.</exception>
     public static async Task<BackupSummary> SaveAsync(string path, Func<Stream, Task<BackupSummary>> write)
     {
         ArgumentNullException.ThrowIfNull(write);
         path = ReplaceableFile(path);
+        BackupKey? key = BackupKeys.Load().Current;
         string partial = path + ".partial";
         FileStream file = Create(partial);
         try
@@ -20,7 +22,7 @@ public static class BackupFile
             BackupSummary summary;
             await using (file.ConfigureAwait(false))
             {
-                summary = await write(file).ConfigureAwait(false);
+                summary = await (key is null ? write(file) : WriteEncryptedAsync(file, key, write)).ConfigureAwait(false);
                 Sync(file);
             }
 
@@ -98,6 +100,17 @@ public static class BackupFile
     {
         file.Flush();
         FileSync.SyncFile(file.SafeFileHandle, file.Name);
+    }
+
+    private static async Task<BackupSummary> WriteEncryptedAsync(Stream file, BackupKey key, Func<Stream, Task<BackupSummary>> write)
+    {
+        var output = new EncryptingStream(file, key, context: "");
+        await using (output.ConfigureAwait(false))
+        {
+            BackupSummary summary = await write(output).ConfigureAwait(false);
+            output.Complete();
+            return summary;
+        }
     }
 
     private static string ReplaceableFile(string path)

@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Configuration;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Hosting.Configuration;
 internal static class ArchiveChecks
 {
     private const string Address = $"{NodeOptions.SectionName}.archive.address";
+    private const string KeyFile = $"{NodeOptions.SectionName}.archive.key-file";
     private const string RestoreTo = $"{NodeOptions.SectionName}.cluster.restore-to";
 
     public static void Run(NodeOptions options, Findings findings)
@@ -17,6 +19,7 @@ internal static class ArchiveChecks
         }
 
         Check(Address, () => (options.Archive.IsOn ? ArchiveStores.Open(options.Archive.Address!) : null)?.Dispose());
+        Check(KeyFile, () => _ = options.Archive.IsOn ? BackupKeys.Load(options.Archive.KeyFile) : null);
         Check(RestoreTo, () => _ = RestoreRequest.Of(options));
 
         void Check(string key, Action use)

@@ -24,5 +24,12 @@ public sealed record ArchiveSettings
     [Within("1 KiB", "1 TiB")]
     public long MaxHeldLogBytes { get; init; } = 256 * 1024 * 1024;
 
+    /// <summary>How often the cluster reads the whole archive to find damage; null for never.</summary>
+    [Within("1 s", "365 d")]
+    public TimeSpan? CheckInterval { get; init; } = TimeSpan.FromDays(1);
+
+    /// <summary>The file with the keys that encrypt the archive; null for the one in <c>ACTORPHYSICS_BACKUP_KEY_FILE</c>, if that is set.</summary>
+    public string? KeyFile { get; init; }
+
     internal bool IsOn => !string.IsNullOrWhiteSpace(Address);
 }

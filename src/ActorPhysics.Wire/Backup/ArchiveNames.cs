@@ -12,11 +12,17 @@ internal static class ArchiveNames
     public const string Bases = "bases/";
     public const string Points = "points/";
     public const string Parts = "parts/";
+    public const string Checks = "checks/";
 
     /// <summary>Finding the last point then takes no list of all points.</summary>
     public const ulong PointsPerFolder = 10_000;
 
     private const int NumberDigits = 10;
+
+    /// <summary>Only these objects are encrypted. The others may stay for ever, and so would keep an old key in use.</summary>
+    public static bool HoldsData(string name) => name.Split('/')[0] is "bases" or "points" or "parts";
+
+    public static string Check(ulong number) => $"{Checks}{number:D10}";
 
     public static string Point(ulong number) => $"{PointFolder(number)}{number:D10}";
 

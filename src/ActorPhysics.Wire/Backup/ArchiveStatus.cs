@@ -21,7 +21,12 @@ internal sealed record ArchiveStatus(LogTime Restorable, string Trouble, bool Ne
 /// <param name="Until"><c>default</c> while it lasts.</param>
 internal sealed record ArchiveGap(LogTime From, LogTime Until, string Reason)
 {
+    /// <summary>A part of the reason. Stored points and the nodes of release 0.4.0 have these words too.</summary>
+    public const string TrimmedLog = "has trimmed entries that the archive lacks";
+
     public bool IsOpen => Until == default;
+
+    public bool IsOfTrimmedLog => Reason.Contains(TrimmedLog, StringComparison.Ordinal);
 
     /// <summary>Whether the archiver's clock was set back, so that the time was passed twice.</summary>
     public bool Repeats(LogTime time) => !IsOpen && Until <= time && time <= From;

@@ -20,21 +20,36 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
 
     public long Position => input.Position;
 
-    public static bool HasMagic(Stream input)
+    /// <summary>Whether it begins as a backup does, encrypted or not.</summary>
+    public static bool HasMagic(Stream input) =>
+        ReadMagic(input) is var magic && (magic.SequenceEqual(BackupWriter.Magic) || magic.SequenceEqual(SegmentCipher.Magic));
+
+    /// <summary>Returns the file's content, decrypted with the environment's keys if it needs them. The stream can seek.</summary>
+    public static Stream OpenFile(string path)
     {
-        Span<byte> start = stackalloc byte[BackupWriter.Magic.Length];
-        return start[..input.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)].SequenceEqual(BackupWriter.Magic);
+        FileStream file = File.Exists(path) ? File.OpenRead(path) : throw new ArgumentException($"There is no file '{path}'.");
+        try
+        {
+            if (!file.CanSeek)
+            {
+                throw new ArgumentException($"'{path}' is a pipe. Save the backup to a file first.");
+            }
+
+            bool isEncrypted = ReadMagic(file).SequenceEqual(SegmentCipher.Magic);
+            file.Position = 0;
+            return isEncrypted ? new DecryptingStream(file, BackupKeys.Load(), context: "", $"The backup '{path}'") : file;
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
     }
 
     /// <param name="readState">Consumes one section.</param>
     public static BackupManifest ReadAll(string path, Action<BackupGroup, BackupReader> readState)
     {
-        using FileStream file = File.Exists(path) ? File.OpenRead(path) : throw new ArgumentException($"There is no file '{path}'.");
-        if (!file.CanSeek)
-        {
-            throw new ArgumentException($"'{path}' is a pipe. Save the backup to a file first.");
-        }
-
+        using Stream file = OpenFile(path);
         return ReadAll(file, path, readState);
     }
 
@@ -54,7 +69,7 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
 
     public BackupManifest ReadManifest()
     {
-        if (!HasMagic(input))
+        if (!ReadMagic(input).SequenceEqual(BackupWriter.Magic))
         {
             throw new InvalidDataException($"'{name}' is not an ActorPhysics backup, or its start is damaged. If it is compressed, unpack it first.");
         }
@@ -102,6 +117,12 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
     }
 
     public void Dispose() => _hash.Dispose();
+
+    private static ReadOnlySpan<byte> ReadMagic(Stream input)
+    {
+        byte[] start = new byte[BackupWriter.Magic.Length];
+        return start.AsSpan(0, input.ReadAtLeast(start, start.Length, throwOnEndOfStream: false));
+    }
 
     private uint ReadNumber() => BinaryPrimitives.ReadUInt32LittleEndian(Read(sizeof(uint)));
 

@@ -28,7 +28,7 @@ internal sealed record BackupSections(string Name, BackupManifest Manifest, Func
 
     private static IEnumerable<ReadOnlyMemory<byte>> ChunksAt(string path, long offset, DateTime written)
     {
-        using FileStream file = File.OpenRead(path);
+        using Stream file = BackupReader.OpenFile(path);
         if (File.GetLastWriteTimeUtc(path) != written)
         {
             throw new InvalidDataException($"The backup '{path}' was replaced while it was read.");

@@ -1,30 +1,12 @@
-using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Time;
+using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Backup;
-using Google.Protobuf;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
-using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 
-/// <summary>Archives of one group, whose index is the time in seconds.</summary>
-public sealed class ArchiveReaderTests : IDisposable
+public sealed class ArchiveReaderTests : WrittenArchive
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");
-    private ulong _points;
-    private ulong _since = 1;
-    private RestorePoint? _last;
-
-    // Which history is being written: the cluster, the index from which it is a copy's, and whether objects name what they continue.
-    private ulong _lineage = 1;
-    private ulong _forkedAt = ulong.MaxValue;
-    private bool _isLinked = true;
-
-    private ArchiveObjects Objects => new(ArchiveStores.Open(_folder.FullName), CancellationToken.None);
-
-    public void Dispose() => _folder.Delete(recursive: true);
-
     [Theory]
     [InlineData(11, 11)]
     [InlineData(19, 11)]
@@ -69,7 +51,7 @@ public sealed class ArchiveReaderTests : IDisposable
     [InlineData(false)]
     public async Task A_point_of_another_cluster_is_named_and_spares_the_times_that_do_not_need_it(bool isLinked)
     {
-        _isLinked = isLinked;
+        IsLinked = isLinked;
         await WriteWithStrangerAsync(ArchiveNames.Point(3), lineage: 2);
 
         AssertRefused(33, "'points/000000/0000000003' is from another cluster", "before it is 1970-01-01T00:00:20.000Z");
@@ -94,7 +76,7 @@ public sealed class ArchiveReaderTests : IDisposable
     [InlineData(false, 1)]
     public async Task An_older_base_stands_in_for_one_of_another_history(bool isLinked, ulong lineage)
     {
-        _isLinked = isLinked;
+        IsLinked = isLinked;
         string name = new BaseName(3, At(35)).ToString();
         await WriteWithStrangerAsync(name, lineage, forkedAt: 33);
 
@@ -106,9 +88,9 @@ public sealed class ArchiveReaderTests : IDisposable
     [Fact]
     public async Task Points_without_links_must_have_all_entries_between_their_cuts()
     {
-        _isLinked = false;
+        IsLinked = false;
         await WriteUsualAsync();
-        _last = _last! with { Manifest = ManifestAt(52) };
+        Last = Last! with { Manifest = ManifestAt(52) };
         await PointAsync(60);
 
         AssertRefused(60, "'points/000000/0000000006' does not continue");
@@ -117,11 +99,11 @@ public sealed class ArchiveReaderTests : IDisposable
     [Fact]
     public async Task An_archive_whose_writers_link_their_points_or_not_by_turns_is_whole()
     {
-        _isLinked = false;
+        IsLinked = false;
         await WriteUsualAsync();
         foreach (int seconds in (int[])[60, 70, 80])
         {
-            _isLinked = !_isLinked;
+            IsLinked = !IsLinked;
             await PointAsync(seconds);
         }
 
@@ -186,7 +168,7 @@ public sealed class ArchiveReaderTests : IDisposable
         await PointAsync(1010);
         ArchiveTail tail = await ArchiveTail.ReadAsync(Objects);
         RestorePoint back = tail.Next(ManifestAt(5), new ArchivedBytes(), obstacle: null, trouble: null);
-        await Objects.TryCreateAsync(ArchiveNames.Point(++_points), back.ToMessage());
+        await Objects.TryCreateAsync(ArchiveNames.Point(++Points), back.ToMessage());
         await BaseAsync(6);
 
         RestoreChoice earlier = Find(1010);
@@ -206,7 +188,7 @@ public sealed class ArchiveReaderTests : IDisposable
     [Fact]
     public async Task The_last_point_is_found_across_folders()
     {
-        _points = ArchiveNames.PointsPerFolder - 2;
+        Points = ArchiveNames.PointsPerFolder - 2;
         await PointAsync(10);
         await BaseAsync(11);
         await PointAsync(20);
@@ -227,7 +209,7 @@ public sealed class ArchiveReaderTests : IDisposable
         await BaseAsync(54);
 
         var policy = new ArchivePolicy(TimeSpan.FromSeconds(1), BaseInterval: TimeSpan.FromSeconds(17), Retention: TimeSpan.FromSeconds(20));
-        await ArchiveRetention.PruneAsync(Objects, At(now), policy);
+        await new ArchivePruner(Objects, policy, new ManualClock()).PruneAsync(At(now));
 
         Assert.Equal((At(earliest), At(40)), (Find(earliest).Manifest.TakenAt, Find(41).Manifest.TakenAt));
         AssertRefused(earliest - 1, "begins at");
@@ -261,104 +243,4 @@ public sealed class ArchiveReaderTests : IDisposable
     [InlineData("s3://backups/shop", null, "new", "needs RestoreTo")]
     public void Settings_that_cannot_restore_say_what_is_missing(string? source, string? time, string? target, string remedy) => Assert.Contains(
         remedy, Assert.Throws<ArgumentException>(() => RestoreRequest.Of(source, time, isHeld: false, target)).Message, StringComparison.Ordinal);
-
-    private static LogTime At(int seconds) => new((ulong)seconds * 1000);
-
-    /// <summary>The epoch of an entry without commands is its hash too.</summary>
-    private ulong EpochAt(int index) => (ulong)index < _forkedAt ? 1UL : 2UL;
-
-    private BackupManifest ManifestAt(int seconds)
-    {
-        var group = new BackupGroup(new GroupId(1), "main", "kv", default, default)
-        {
-            Index = new LogIndex((ulong)seconds),
-            EntryHash = EpochAt(seconds),
-            Lineage = _lineage,
-        };
-        return new("shop", default, [group]) { TakenAt = At(seconds) };
-    }
-
-    private RestoreChoice Find(int? seconds) => new ArchiveReader(Objects).Find(seconds is { } time ? At(time) : null);
-
-    private void AssertRefused(int seconds, params string[] parts)
-    {
-        string message = Assert.Throws<InvalidDataException>(() => Find(seconds)).Message;
-        Assert.All(parts, part => Assert.Contains(part, message, StringComparison.Ordinal));
-    }
-
-    private async Task WriteUsualAsync()
-    {
-        await PointAsync(10);
-        await BaseAsync(11);
-        await PointAsync(20);
-        await PointAsync(30);
-        await BaseAsync(35);
-        await PointAsync(40);
-        await PointAsync(50);
-    }
-
-    /// <summary>Writes the usual archive anew, with one object and its parts from another history.</summary>
-    private async Task WriteWithStrangerAsync(string name, ulong lineage = 1, ulong forkedAt = ulong.MaxValue)
-    {
-        await WriteAsync(lineage, forkedAt, keeps: _ => false);
-        await WriteAsync(1, ulong.MaxValue, keeps: each => each == name || each.StartsWith(ArchiveNames.Parts, StringComparison.Ordinal));
-
-        async Task WriteAsync(ulong cluster, ulong fork, Func<string, bool> keeps)
-        {
-            await Task.WhenAll((await Objects.ListAsync("")).Where(each => !keeps(each)).Select(Objects.DeleteAsync));
-            _points = 0;
-            _last = null;
-            _lineage = cluster;
-            _forkedAt = fork;
-            await Objects.TryCreateAsync(ArchiveNames.Owner, ArchiveOwners.Of(ManifestAt(1)));
-            await WriteUsualAsync();
-        }
-    }
-
-    private ArchivedBytes LogsThrough(int last)
-    {
-        var log = new ArchivedLog { Group = 1 };
-        for (int index = (int)(_last?.Manifest.Groups[0].Index.Value ?? 0) + 1; index <= last; index++)
-        {
-            log.Entries.Add(new ArchivedLog.Types.Entry { Index = (ulong)index, LeaderEpoch = EpochAt(index) });
-        }
-
-        byte[] framed = [.. BitConverter.GetBytes(log.CalculateSize()), .. log.ToByteArray()];
-        return new ArchivedBytes { Tail = ByteString.CopyFrom(framed), Length = framed.Length };
-    }
-
-    private Task<bool> PointAsync(int seconds, bool isBreak = false)
-    {
-        _points++;
-        _since = isBreak ? _points : _since;
-        ulong previous = _isLinked ? _last?.Id ?? 0 : 0;
-        _last = new RestorePoint(_points, ManifestAt(seconds), _since, LogsThrough(seconds), Gaps: []) { Previous = previous };
-        return Objects.TryCreateAsync(ArchiveNames.Point(_points), _last.ToMessage());
-    }
-
-    private async Task BaseAsync(int seconds)
-    {
-        ulong id = (ulong)seconds * _lineage * EpochAt(seconds);
-        await using var file = new PartWriter(Objects, ArchiveNames.PartFolder(_points, id), partBytes: 64, Client.ClientRuntime.Default);
-        using var writer = new BackupWriter(file, CancellationToken.None);
-        await writer.BeginAsync(ManifestAt(seconds));
-        await writer.WriteChunkAsync(new byte[200]);
-        await writer.WriteChunkAsync(default);
-        await writer.CompleteAsync();
-        ArchivedBytes stored = file.Describe();
-        stored.Link = _isLinked ? new() { Previous = _last!.Id } : null;
-        await Objects.TryCreateAsync(new BaseName(_points, At(seconds)).ToString(), stored);
-    }
-
-    private void Damage(string name, string how)
-    {
-        string path = Path.Combine(_folder.FullName, name);
-        byte[] bytes = File.ReadAllBytes(how == "swap" ? Path.Combine(_folder.FullName, ArchiveNames.Point(2)) : path);
-        bytes[20] ^= (byte)(how == "flip" ? 1 : 0);
-        File.Delete(path);
-        if (how != "delete")
-        {
-            File.WriteAllBytes(path, how == "cut" ? bytes[..10] : bytes);
-        }
-    }
 }

@@ -19,7 +19,8 @@ public sealed class StoreAddressTests
 
     [Theory]
     [InlineData(" ", "is empty")]
-    [InlineData("gs://backups/SECRET", "unknown kind of store")]
+    [InlineData("ftp://backups/SECRET", "unknown kind of store")]
+    [InlineData("gs://backups/SECRET", "Google Cloud Storage is not supported")]
     [InlineData("s3:/backups/SECRET", "lacks '://'")]
     [InlineData("s3://", "name of the bucket")]
     [InlineData("s3://127.0.0.1:9/SECRET", "name of the bucket")]
@@ -56,6 +57,17 @@ public sealed class StoreAddressTests
 
         Assert.Contains("is not a connection string", fault.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("SECRET", fault.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Googles_interface_for_S3_is_refused_by_its_name()
+    {
+        // No client stands behind it, so nothing can be sent.
+        var store = new ProbedArchiveStore(store: null!, new Uri("https://storage.googleapis.com"));
+
+        IOException refusal = await Assert.ThrowsAsync<IOException>(() => store.TryCreateAsync("owner", default, CancellationToken.None));
+
+        Assert.StartsWith("Google Cloud Storage is not supported", refusal.Message, StringComparison.Ordinal);
     }
 
     private static IArchiveStore Open(string address, string? connection) =>

@@ -24,13 +24,16 @@ internal static class ArchivedCluster
     /// A cluster that starts from an archive. Only the typed options of Akka.Hosting and the standalone host set the new id themselves.
     /// </summary>
     public static HostCluster Restored(
-        Host host, string source, string time, string archive, int nodes = 3, string settings = "", Action<StateMachineRegistry>? register = null)
+        Host host, string source, string time, string archive, int nodes = 3, string settings = "", Action<StateMachineRegistry>? register = null,
+        string? keyFile = null)
     {
-        HostCluster cluster = New(host, archive, nodes, settings, register);
-        string id = host == Host.Akka ? ArchiveRestore.ClusterIdOf(new RestoreRequest(source, time, IsHeld: false, archive)) : "specs";
+        HostCluster cluster = New(host, archive, nodes, $"{settings}\n{KeySetting(keyFile)}", register);
+        string id = host == Host.Akka ? ArchiveRestore.ClusterIdOf(new RestoreRequest(source, time, IsHeld: false, archive, keyFile)) : "specs";
         cluster.Overrides = _ => $"actorphysics.cluster {{ id = {id}, restore-from = {JsonSerializer.Serialize(source)}, restore-to = \"{time}\" }}";
         return cluster;
     }
+
+    public static string KeySetting(string? file) => $"archive.key-file = {JsonSerializer.Serialize(file)}";
 
     /// <summary>Waits until the archive has all that was acknowledged before this call.</summary>
     /// <returns>A time that restores that.</returns>

@@ -125,7 +125,9 @@ public sealed class ContinuousBackupTests : IDisposable
         CliResult summary = await CommandLine.RunAsync("archive", Archive);
         Assert.Equal(hasGap, summary.Output.Contains("gap: no restore point between", StringComparison.Ordinal));
         Assert.Equal(3, await CentsAtAsync("latest"));
-        Assert.Equal(HealthLevel.Healthy, Health.OfNode(await cluster.StatusAsync(1)).Level);
+        health = Health.OfNode(await cluster.StatusAsync(1));
+        Assert.Equal(hasGap ? HealthLevel.Degraded : HealthLevel.Healthy, health.Level);
+        Assert.All(health.Problems, problem => Assert.Matches("no restore point between .* raise archive.max-held-log-bytes", problem.Description));
     }
 
     [Fact]

@@ -151,7 +151,7 @@ public sealed class CopiedClusterTests : IDisposable
         return copy;
     }
 
-    private static void CopyFolder(string from, string to)
+    internal static void CopyFolder(string from, string to)
     {
         foreach (string file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
         {

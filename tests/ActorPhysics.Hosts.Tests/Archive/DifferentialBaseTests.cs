@@ -3,6 +3,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosts.Tests.Archive;
@@ -20,10 +21,11 @@ public sealed class DifferentialBaseTests : IDisposable
         };
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");
+    private BackupKeys _keys = BackupKeys.None;
 
     private string Archive => Path.Combine(_folder.FullName, "first");
 
-    private ArchiveObjects Objects => new(ArchiveStores.Open(Archive), CancellationToken.None);
+    private ArchiveObjects Objects => new(ArchiveStores.Open(Archive), CancellationToken.None) { Keys = _keys };
 
     public void Dispose() => _folder.Delete(recursive: true);
 
@@ -84,6 +86,20 @@ public sealed class DifferentialBaseTests : IDisposable
         Assert.Empty(second.File.FullBase);
     }
 
+    [Fact]
+    public async Task No_base_refers_to_one_from_before_its_key()
+    {
+        await using HostCluster cluster = await StartFilledAsync(Host.Standalone);
+        await NextBaseAsync(cluster);
+        _keys = BackupKeys.Load(new BackupKeyFiles(_folder.FullName).FileOf("first"));
+
+        StoredBase second = await NextBaseAsync(cluster, Policy with { Keys = _keys });
+        StoredBase third = await NextBaseAsync(cluster, Policy with { Keys = _keys });
+
+        Assert.Equal(("first", second.Full.Name), (second.Full.File.KeyName, third.Full.Name));
+        Assert.Empty(new ArchiveReader(Objects).Find(time: null).Warnings);
+    }
+
     private static async Task<HostCluster> StartFilledAsync(Host host)
     {
         HostCluster cluster = await new HostCluster(host, nodes: 1) { Machines = (_, machines) => machines.AddEntity<Wallet>("wallet") }.StartAsync();
@@ -92,8 +108,9 @@ public sealed class DifferentialBaseTests : IDisposable
         return cluster;
     }
 
-    private Task PruneAllThatMayGoAsync(StoredBase last) => ArchiveRetention.PruneAsync(
-        Objects, new LogTime(last.Name.TakenAt.UnixMilliseconds + 1000), Policy with { Retention = Policy.BaseInterval });
+    private Task PruneAllThatMayGoAsync(StoredBase last) =>
+        new ArchivePruner(Objects, Policy with { Retention = Policy.BaseInterval }, TimeProvider.System)
+            .PruneAsync(new LogTime(last.Name.TakenAt.UnixMilliseconds + 1000));
 
     /// <summary>Runs an archiver until it has stored a base.</summary>
     private async Task<StoredBase> NextBaseAsync(HostCluster cluster, ArchivePolicy? policy = null)

@@ -2,13 +2,14 @@ using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
+using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
 /// Compresses and checksums an object:
 /// <code>object := "APARCHIV"  u32 version  u32 length of the content  content in Brotli  SHA-256 of the object's name and all before</code>
-/// The name is hashed too, so an object that was copied to another place counts as damaged.
+/// The name is hashed too, so an object that was copied to another place counts as damaged. An encrypted object wraps all of that.
 /// </summary>
 internal static class ArchiveEnvelope
 {
@@ -59,6 +60,24 @@ internal static class ArchiveEnvelope
         return BrotliDecoder.TryDecompress(stored[HeaderBytes..end], content, out int length) && length == content.Length
             ? content
             : throw new InvalidDataException($"The object '{name}' is damaged: it cannot be decompressed.");
+    }
+
+    /// <param name="stored">Gets the object. See <see cref="SegmentCipher.MaxLengthOf"/>.</param>
+    /// <returns>The object's length.</returns>
+    public static int Encrypt(string name, ReadOnlySpan<byte> envelope, BackupKey key, byte[] stored)
+    {
+        using var output = new MemoryStream(stored);
+        using var encrypting = new EncryptingStream(output, key, name);
+        encrypting.Write(envelope);
+        encrypting.Complete();
+        return (int)output.Position;
+    }
+
+    public static ReadOnlySpan<byte> Decrypt(string name, byte[] stored, BackupKeys keys)
+    {
+        using var input = new DecryptingStream(new MemoryStream(stored), keys, name, $"The object '{name}'");
+        byte[] envelope = GC.AllocateUninitializedArray<byte>(stored.Length);
+        return envelope.AsSpan(0, input.ReadAtLeast(envelope, envelope.Length, throwOnEndOfStream: false));
     }
 
     private static byte[] HashOf(string name, ReadOnlySpan<byte> bytes)

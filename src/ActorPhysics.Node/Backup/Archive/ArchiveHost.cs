@@ -23,7 +23,12 @@ internal sealed class ArchiveHost : IAsyncDisposable
     public ArchiveHost(NodeOptions options, string? data, ActorPhysicsClient client, Func<Action<ArchiveWatch>, Task> onLoop)
     {
         ArchiveSettings settings = options.Archive;
-        var policy = new ArchivePolicy(settings.Interval, settings.BaseInterval, settings.Retention);
+        var policy = new ArchivePolicy(settings.Interval, settings.BaseInterval, settings.Retention)
+        {
+            Keys = BackupKeys.Load(settings.KeyFile),
+            CheckInterval = settings.CheckInterval,
+            UpkeepRetries = ArchiveObjects.PatientRetries,
+        };
         _onLoop = onLoop;
         _store = ArchiveStores.Open(settings.Address!);
         _archiver = new Archiver(client, _store, policy, ArchivePlace.Of(options, data), _stopping.Token);
@@ -49,18 +54,18 @@ internal sealed class ArchiveHost : IAsyncDisposable
         while (true)
         {
             LogTime heard = await AskAsync(watch => watch.IsResponsible ? default : watch.Status.Restorable).ConfigureAwait(false);
-            string? trouble = heard == default ? null : await FindTroubleAsync(heard).ConfigureAwait(false);
+            string? trouble = heard == default ? null : await FindTroubleAsync(heard, policy.Keys).ConfigureAwait(false);
             await AskAsync(watch => watch.OwnTrouble = trouble).ConfigureAwait(false);
             TimeSpan rest = heard != default && trouble is null ? policy.RecheckInterval : policy.Interval * 2;
             await Task.Delay(rest, _stopping.Token).ConfigureAwait(false);
         }
     }
 
-    private async Task<string?> FindTroubleAsync(LogTime heard)
+    private async Task<string?> FindTroubleAsync(LogTime heard, BackupKeys keys)
     {
         try
         {
-            ArchiveTail tail = await ArchiveTail.ReadAsync(new ArchiveObjects(_store, _stopping.Token)).ConfigureAwait(false);
+            ArchiveTail tail = await ArchiveTail.ReadAsync(new ArchiveObjects(_store, _stopping.Token) { Keys = keys }).ConfigureAwait(false);
             return ArchiveTime.Between(tail.Restorable, heard) <= ArchiveTime.MaxDistance ? null
                 : $"it does not find the leader's restore points in '{_store.Location}'. The archive must be shared by all nodes";
         }

@@ -5,15 +5,22 @@ using Google.Protobuf;
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>
-/// Reads and writes the objects of one archive. A failing store throws <see cref="IOException"/>, and a damaged or missing object
-/// <see cref="InvalidDataException"/>.
+/// Reads and writes the objects of one archive. A failing store or a missing key throws <see cref="IOException"/>, and a damaged or
+/// missing object <see cref="InvalidDataException"/>.
 /// </summary>
 internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken cancellation)
 {
+    private const int DeletesAtOnce = 16;
+
     /// <summary>For a restore, which reads thousands of objects and would start over after one failure.</summary>
     public static IReadOnlyList<TimeSpan> PatientRetries { get; } = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(15)];
 
     public string Location => store.Location;
+
+    public BackupKeys Keys { get; init; } = BackupKeys.None;
+
+    /// <summary>Whether it has read data that was stored without encryption.</summary>
+    public bool HasReadUnencrypted { get; private set; }
 
     /// <summary>The waits before each further attempt at a read that fails.</summary>
     public IReadOnlyList<TimeSpan> ReadRetries { get; init; } = [];
@@ -22,7 +29,16 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     public Task<bool> TryCreateAsync(string name, ReadOnlySpan<byte> content)
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(ArchiveEnvelope.MaxLengthOf(content.Length));
-        return StoreAsync(name, buffer, ArchiveEnvelope.Seal(name, content, buffer));
+        int length = ArchiveEnvelope.Seal(name, content, buffer);
+        if (Keys.Current is not { } key || !ArchiveNames.HoldsData(name))
+        {
+            return StoreAsync(name, buffer, length);
+        }
+
+        byte[] encrypted = ArrayPool<byte>.Shared.Rent(SegmentCipher.MaxLengthOf(length));
+        length = ArchiveEnvelope.Encrypt(name, buffer.AsSpan(0, length), key, encrypted);
+        ArrayPool<byte>.Shared.Return(buffer);
+        return StoreAsync(name, encrypted, length);
     }
 
     /// <inheritdoc cref="IArchiveStore.TryCreateAsync"/>
@@ -44,8 +60,26 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
             : parser.ParseFrom(await ReadAsync(name).ConfigureAwait(false));
 
     /// <returns>Null if there is no such object.</returns>
-    public async Task<byte[]?> FindAsync(string name) =>
-        await ReadStoredAsync(name).ConfigureAwait(false) is { } stored ? ArchiveEnvelope.Open(name, stored) : null;
+    public async Task<byte[]?> FindAsync(string name)
+    {
+        if (await ReadStoredAsync(name).ConfigureAwait(false) is not { } stored)
+        {
+            return null;
+        }
+
+        if (stored.AsSpan().StartsWith(SegmentCipher.Magic))
+        {
+            return ArchiveEnvelope.Open(name, ArchiveEnvelope.Decrypt(name, stored, Keys));
+        }
+
+        byte[] content = ArchiveEnvelope.Open(name, stored);
+        if (ArchiveNames.HoldsData(name))
+        {
+            HasReadUnencrypted = true;
+        }
+
+        return content;
+    }
 
     public async Task<byte[]> ReadAsync(string name) =>
         await FindAsync(name).ConfigureAwait(false) ?? throw new InvalidDataException($"The object '{name}' is missing.");
@@ -89,6 +123,9 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
 
     public Task<IReadOnlyList<string>> ListAsync(string folder) => store.ListAsync(folder, cancellation);
 
+    public async Task<bool> HasAllPartsAsync(Wire.Protos.ArchivedBytes bytes) =>
+        bytes.Parts == 0 || (await ListAsync(bytes.Folder).ConfigureAwait(false)).Count >= bytes.Parts;
+
     /// <summary>The oldest comes first.</summary>
     public async Task<List<BaseName>> ListBasesAsync() =>
         [.. (await ListAsync(ArchiveNames.Bases).ConfigureAwait(false)).Select(BaseName.Parse).OfType<BaseName>()];
@@ -116,6 +153,15 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
         await store.ReadAsync(ArchiveNames.Point(number), cancellation).ConfigureAwait(false) is not null;
 
     public Task DeleteAsync(string name) => store.DeleteAsync(name, cancellation);
+
+    /// <summary>Deletes in any order.</summary>
+    public async Task DeleteAllAsync(IEnumerable<string> names)
+    {
+        foreach (string[] some in names.Chunk(DeletesAtOnce))
+        {
+            await Task.WhenAll(some.Select(DeleteAsync)).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>A call that has failed or timed out may still read the buffer, so only a success gives it back.</summary>
     private async Task<bool> StoreAsync(string name, byte[] buffer, int length)

@@ -1,3 +1,5 @@
+using ActorPhysics.Wire.Backup;
+
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>When an <see cref="Archiver"/> writes, and what it keeps.</summary>
@@ -6,6 +8,17 @@ namespace ActorPhysics.Hosting.Backup;
 /// <param name="Retention">How far back a restore must be able to go.</param>
 internal sealed record ArchivePolicy(TimeSpan Interval, TimeSpan BaseInterval, TimeSpan Retention)
 {
+    public BackupKeys Keys { get; init; } = BackupKeys.None;
+
+    /// <summary>How often all objects are read; null for never.</summary>
+    public TimeSpan? CheckInterval { get; init; }
+
+    /// <summary>For the reads of a check or of pruning, which would start over after one failure.</summary>
+    public IReadOnlyList<TimeSpan> UpkeepRetries { get; init; } = [];
+
+    /// <summary>An unfinished upload is deleted when it has got no part for so long. That is far longer than any request may take.</summary>
+    public TimeSpan StalledUploadAge { get; init; } = TimeSpan.FromMinutes(15);
+
     /// <summary>The size of the objects into which a base or a long log is divided, before compression.</summary>
     public int PartBytes { get; init; } = 4 * 1024 * 1024;
 

@@ -19,8 +19,14 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
     /// <summary>The last point, or else the latest before it that can be read.</summary>
     public RestorePoint? LastWhole { get => Last ?? field; init; }
 
-    /// <summary>A point after the newest base that is gone, so that the later ones need a new base; null if none is.</summary>
+    /// <summary>A point after the newest base that is gone or damaged, so that the later ones need a new base; null if none is.</summary>
     public ulong? MissingPoint { get; init; }
+
+    /// <summary>The bases that it names are not among <see cref="Bases"/>.</summary>
+    public ArchiveDamage Damage { get; init; } = ArchiveDamage.None;
+
+    /// <summary>The fingerprint of the newest base's key; 0 if it is not encrypted.</summary>
+    public ulong BaseKey { get; init; }
 
     /// <summary>Whether the last point can be restored.</summary>
     public bool HasBase => Last is not null && MissingPoint is null && Bases is [.., BaseName newest] && Last.Continues(newest);
@@ -37,13 +43,17 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         }
     }
 
-    public static async Task<ArchiveTail> ReadAsync(ArchiveObjects archive)
+    /// <param name="report">Null for the one that the archive has.</param>
+    public static async Task<ArchiveTail> ReadAsync(ArchiveObjects archive, Wire.Protos.CheckReport? report = null)
     {
+        report ??= await ArchiveDamage.ReadReportAsync(archive).ConfigureAwait(false);
         ArchiveOwner? owner = await archive.FindOwnerAsync().ConfigureAwait(false);
         List<BaseName> bases = await archive.ListBasesAsync().ConfigureAwait(false);
         ulong after = bases.LastOrDefault().After;
+        var damage = new ArchiveDamage(report, [.. bases]);
+        bases.RemoveAll(damage.Affects);
         ArchivedBytes? newest = null;
-        while (bases.Count > 0 && (newest = await FindWholeAsync(archive, bases[^1], owner).ConfigureAwait(false)) is null)
+        while (bases.Count > 0 && (newest = await FindWholeAsync(archive, bases[^1], owner, damage).ConfigureAwait(false)) is null)
         {
             bases.RemoveAt(bases.Count - 1);
         }
@@ -62,7 +72,9 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         return new ArchiveTail(number, whole?.Number == number ? whole : null, [.. bases], baseBytes)
         {
             LastWhole = whole,
-            MissingPoint = bases is [.., BaseName start] ? FirstMissing(points, start.After) : null,
+            MissingPoint = bases is [.., BaseName start] ? damage.FirstPointAfter(start) ?? FirstMissing(points, start.After) : null,
+            Damage = damage,
+            BaseKey = newest?.KeyFingerprint ?? 0,
         };
     }
 
@@ -104,12 +116,13 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         return present < (ulong)points.Count ? after + 1 + present : null;
     }
 
-    /// <summary>Null if the base is another cluster's, or it or its full base lacks a part. Their contents are checked only by a restore.</summary>
-    private static async Task<ArchivedBytes?> FindWholeAsync(ArchiveObjects archive, BaseName name, ArchiveOwner? owner) =>
-        await archive.FindWholeAsync(name.ToString(), ArchivedBytes.Parser).ConfigureAwait(false) is { } file
+    /// <summary>Null if the base is another cluster's, or it or its full base lacks a part. It does not read the parts.</summary>
+    private static async Task<ArchivedBytes?> FindWholeAsync(ArchiveObjects archive, BaseName name, ArchiveOwner? owner, ArchiveDamage damage) =>
+        !damage.Affects(name)
+        && await archive.FindWholeAsync(name.ToString(), ArchivedBytes.Parser).ConfigureAwait(false) is { } file
         && !ArchiveOwners.Differ(owner, file.Link?.Owner)
-        && (file.Parts == 0 || (await archive.ListAsync(file.Folder).ConfigureAwait(false)).Count >= file.Parts)
-            && (BaseName.Parse(file.FullBase) is not { } full || await FindWholeAsync(archive, full, owner).ConfigureAwait(false) is not null)
+        && await archive.HasAllPartsAsync(file).ConfigureAwait(false)
+        && (BaseName.Parse(file.FullBase) is not { } full || await FindWholeAsync(archive, full, owner, damage).ConfigureAwait(false) is not null)
             ? file
             : null;
 }

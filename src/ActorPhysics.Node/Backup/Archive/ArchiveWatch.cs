@@ -19,6 +19,10 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     // An election or a restart may cost this much, beside the interval of points.
     private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
 
+    // Such gaps come again under the same load, and each may be too short for anybody to see.
+    private static readonly TimeSpan TrimmedLogShownFor = TimeSpan.FromMinutes(15);
+
+    private MonotonicTime _showsTrimmedLogUntil;
     private MonotonicTime? _startedAt;
     private MonotonicTime? _advancedAt;
 
@@ -95,6 +99,11 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
             _wasHeardAtOnce = heard is { Trouble: "", LastGap: not { IsOpen: true } };
         }
 
+        if (heard.LastGap is { IsOpen: true, IsOfTrimmedLog: true })
+        {
+            _showsTrimmedLogUntil = node.Loop.Now + TrimmedLogShownFor;
+        }
+
         // An archiver that has just taken over knows nothing while the store fails.
         Status = heard.Restorable == default && heard.Trouble.Length > 0 ? heard with { Restorable = Status.Restorable } : heard;
         Report();
@@ -109,9 +118,9 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
 
     private string? Describe()
     {
-        if (!Status.NeedsAttention && Age <= Tolerance + node.Options.Archive.Interval)
+        if (Status is { NeedsAttention: false, LastGap: not { IsOpen: true } } && Age <= Tolerance + node.Options.Archive.Interval)
         {
-            return OwnTrouble is null ? null : $"{node.Id} could not take it over: {OwnTrouble.TrimEnd('.')}";
+            return OwnTrouble is null ? DescribeRecentGap() : $"{node.Id} could not take it over: {OwnTrouble.TrimEnd('.')}";
         }
 
         string last = Status.Restorable == default ? "there is no restore point yet"
@@ -126,6 +135,10 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
         };
         return $"{reason}; {last}";
     }
+
+    private string? DescribeRecentGap() => Status.LastGap is { IsOfTrimmedLog: true } gap && node.Loop.Now < _showsTrimmedLogUntil
+        ? $"there is {gap}. If the store was working, raise archive.max-held-log-bytes, or give the nodes more room"
+        : null;
 
     /// <summary>Says once that it fails, once that it works again, and once where a gap is.</summary>
     private void Report()

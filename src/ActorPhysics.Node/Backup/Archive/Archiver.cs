@@ -28,6 +28,7 @@ internal sealed class Archiver
     private readonly CancellationToken _cancellation;
     private readonly ArchiveWriter _self;
     private readonly BaseWriter _bases;
+    private readonly ArchiveUpkeep _upkeep;
     private readonly ArchiveClaim _claim;
     private readonly TaskCompletionSource _hurry = new();
     private readonly TaskCompletionSource _hurried = new();
@@ -45,12 +46,14 @@ internal sealed class Archiver
     public Archiver(ActorPhysicsClient client, IArchiveStore store, ArchivePolicy policy, ArchiveWriter self, CancellationToken cancellation)
     {
         _client = client;
-        _archive = new ArchiveObjects(store, cancellation);
+        _archive = new ArchiveObjects(store, cancellation) { Keys = policy.Keys };
         _policy = policy;
         _cancellation = cancellation;
         _self = self;
         _claim = new ArchiveClaim(client.Options, _archive, self, policy.Interval);
         _bases = new BaseWriter(client, _archive, policy, cancellation);
+        var patient = new ArchiveObjects(store, cancellation) { Keys = policy.Keys, ReadRetries = policy.UpkeepRetries };
+        _upkeep = new ArchiveUpkeep(client.Options, patient, policy, cancellation);
     }
 
     /// <summary>Told of each point that this archiver has stored, for the simulator.</summary>
@@ -93,7 +96,7 @@ internal sealed class Archiver
         }
         catch (Exception) when (_cancellation.IsCancellationRequested)
         {
-            await _bases.Idle.ConfigureAwait(false);
+            await Task.WhenAll(_bases.Idle, _upkeep.Idle).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -155,6 +158,14 @@ internal sealed class Archiver
             group.Id == leading.Id && group.HasLog ? group.Mark with { Index = group.Index.Previous, EntryHash = 0 } : group.Mark);
     }
 
+    private static string? DamageIn(ArchiveTail? tail) => tail switch
+    {
+        { Damage.Findings: [string only] } => only,
+        { Damage.Findings: [.., string last] } => $"{last} 'actorphysics archive' lists further damage.",
+        { MissingPoint: { } gone } => $"The object '{ArchiveNames.Point(gone)}' is missing, so a new base is being stored.",
+        _ => null,
+    };
+
     private bool HasWrittenLast(ArchiveTail tail) => tail.Last?.Id == _ownPointId;
 
     /// <summary>A base that took hours is not lost to an election.</summary>
@@ -183,12 +194,12 @@ internal sealed class Archiver
         long began = Clock.GetTimestamp();
         var cut = new ClusterCut(_client, _cancellation) { PositionsOnly = true };
         TimeSpan rest = _policy.Interval;
+        bool hasStoreFailed = false;
         _leastRest = _policy.Interval / 8;
         try
         {
             LogTime restorable = await AdvanceAsync(cut).ConfigureAwait(false);
-            string? trouble = _claim.Alarm ?? _bases.Trouble
-                ?? (_tail?.MissingPoint is { } gone ? $"The object '{ArchiveNames.Point(gone)}' is missing, so a new base is being stored." : null);
+            string? trouble = _claim.Alarm ?? _bases.Trouble ?? _upkeep.Trouble ?? DamageIn(_tail);
             _status = new ArchiveStatus(restorable, trouble ?? "", NeedsAttention: trouble is not null, _tail?.Gaps.LastOrDefault());
             rest = _tail is { HasBase: true } ? rest - Clock.GetElapsedTime(began) : RetryDelay;
         }
@@ -202,6 +213,7 @@ internal sealed class Archiver
         {
             _tail = null;
             _status = _status with { Trouble = fault.Message, NeedsAttention = true };
+            hasStoreFailed = fault is IOException;
         }
 
         await cut.NotifyAsync(new BackupRequest(BackupStep.Archived, Cut: 0)
@@ -209,7 +221,25 @@ internal sealed class Archiver
             Archive = _status,
             Archived = _tail is not null && HasWrittenLast(_tail) ? [.. MarksOf(_tail.Last!.Manifest)] : [],
         }).ConfigureAwait(false);
+        if (hasStoreFailed && _upkeep.IsPruningDue(mayBeFull: true))
+        {
+            // The nodes have heard of the store's first failure, which says more than a second one.
+            await PruneWithoutPointAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         return rest > _leastRest ? rest : _leastRest;
+    }
+
+    /// <summary>A full store takes no point, so only the logs can show that the archive has this cluster's history.</summary>
+    private async Task PruneWithoutPointAsync()
+    {
+        var cut = new ClusterCut(_client, _cancellation) { PositionsOnly = true };
+        await DescribeAsync(cut).ConfigureAwait(false);
+        ArchiveTail tail = await ReadTailAsync(cut).ConfigureAwait(false);
+        if (HasWrittenLast(tail) || !await HasForkedAsync(cut, tail, await CutAsync(cut).ConfigureAwait(false)).ConfigureAwait(false))
+        {
+            _upkeep.StartPruning(_bases.Folder);
+        }
     }
 
     /// <returns>The latest time that can be restored.</returns>
@@ -221,7 +251,8 @@ internal sealed class Archiver
         // A store that cannot be read is found here, before any write has been held back.
         await _client.Options.Runtime.Yield();
         await _claim.RequireUnrefusedAsync().ConfigureAwait(false);
-        if (_bases.Collect() || _tail is null || await IsOutdatedAsync(_tail, cut, now).ConfigureAwait(false))
+        bool hasUpkeepEnded = _upkeep.Collect();
+        if (_bases.Collect() || hasUpkeepEnded || _tail is null || await IsOutdatedAsync(_tail, cut, now).ConfigureAwait(false))
         {
             _tail = null;
             ArchiveTail found = await ReadTailAsync(cut).ConfigureAwait(false);
@@ -253,6 +284,12 @@ internal sealed class Archiver
         }
 
         _bases.StartIfDue(_tail);
+        _upkeep.StartCheckIfDue(_tail);
+        if (_upkeep.IsPruningDue(mayBeFull: _bases.Trouble is not null))
+        {
+            _upkeep.StartPruning(_bases.Folder);
+        }
+
         return isIdle && _tail.HasBase ? now : _tail.Restorable;
     }
 
@@ -311,6 +348,7 @@ internal sealed class Archiver
         if (followsBase)
         {
             await _bases.PublishAsync(point).ConfigureAwait(false);
+            _upkeep.OnBasePublished();
         }
 
         return tail with { Number = point.Number, Last = point with { Logs = new() }, LastWhole = null };
@@ -336,7 +374,7 @@ internal sealed class Archiver
             await (obstacle is null ? Task.CompletedTask : logs.AbandonAsync()).ConfigureAwait(false);
             return obstacle;
         }
-        catch (RequestException)
+        catch (Exception fault) when (fault is RequestException or IOException)
         {
             // The point after an outage is long, and each attempt uploads all of it.
             _leastRest += logs.Length >= _policy.PartBytes ? Clock.GetElapsedTime(began) : TimeSpan.Zero;

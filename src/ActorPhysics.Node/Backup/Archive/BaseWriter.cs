@@ -8,38 +8,40 @@ using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
 namespace ActorPhysics.Hosting.Backup;
 
-/// <summary>Takes bases and applies the retention in the background, while restore points go on. Only its archiver's loop calls it.</summary>
+/// <summary>Takes bases in the background, while restore points go on. Only its archiver's loop calls it.</summary>
 internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archive, ArchivePolicy policy, CancellationToken cancellation)
 {
     private static readonly TimeSpan MaxRest = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan PruningRetryDelay = TimeSpan.FromMinutes(1);
 
     private Task<(BaseName Name, ArchivedBytes File)>? _upload;
 
     // Whether the upload's base has been published or given up.
     private bool _isSettled;
-    private Task? _pruning;
-    private string? _uploadTrouble;
-    private string? _pruningTrouble;
+    private string? _folder;
     private long _uploadBegan;
     private long _uploadEnded;
-    private long _pruningEnded;
     private TimeSpan _rest;
     private long _logBytes;
 
-    /// <summary>Null unless the last attempt at a base or at deleting failed.</summary>
-    public string? Trouble => _uploadTrouble ?? _pruningTrouble;
+    /// <summary>Null unless the last attempt at a base failed.</summary>
+    public string? Trouble { get; private set; }
+
+    /// <summary>Where parts are being stored; null if none are.</summary>
+    public string? Folder => _upload is { IsCompleted: false } ? _folder : null;
 
     /// <summary>Whether the parts of a base are stored, and it waits for <see cref="PublishAsync"/>.</summary>
     public bool IsUploaded => _upload is { IsCompletedSuccessfully: true } && !_isSettled;
 
-    /// <summary>Ends when no work is under way. It does not throw.</summary>
-    public Task Idle => Task.WhenAll(_upload ?? Task.CompletedTask, _pruning ?? Task.CompletedTask)
-        .ContinueWith(static all => all.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+    /// <summary>Ends when no upload is under way, with its failure if it had one.</summary>
+    public Task Idle => _upload ?? Task.CompletedTask;
 
     private TimeProvider Clock => client.Options.Clock;
 
     private LogTime Now => new((ulong)Clock.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>Null if the work has succeeded.</summary>
+    public static string? TroubleOf(Task work, string what) =>
+        work.IsCompletedSuccessfully ? null : $"{what}: {work.Exception?.GetBaseException().Message ?? "the store did not answer."}";
 
     public void OnPointStored(RestorePoint point) => _logBytes += point.Logs.Length;
 
@@ -50,53 +52,44 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         (BaseName name, ArchivedBytes file) = await _upload!.ConfigureAwait(false);
         file.Link.LaterPoint = later.Number;
         file.Link.LaterId = later.Id;
-        await archive.TryCreateAsync(name.ToString(), file).ConfigureAwait(false);
+
+        // The parts may have been pruned as those of a failed upload. A base is then still due.
+        if (await archive.HasAllPartsAsync(file).ConfigureAwait(false))
+        {
+            await archive.TryCreateAsync(name.ToString(), file).ConfigureAwait(false);
+        }
+
         _isSettled = true;
-        _pruning ??= ArchiveRetention.PruneAsync(archive, Now, policy);
     }
 
-    /// <summary>The base that is under way is never published. Its parts go with the retention.</summary>
+    /// <summary>The base that is under way is never published. Its parts are pruned later.</summary>
     public void GiveUp() => _isSettled = true;
 
     /// <summary>Takes note of the work that has ended.</summary>
     /// <returns>Whether the archive has other bases than before.</returns>
     public bool Collect()
     {
-        bool hasChanged = false;
-        if (_pruning is { IsCompleted: true } pruning)
-        {
-            _pruning = null;
-            _pruningEnded = Clock.GetTimestamp();
-            _pruningTrouble = TroubleOf(pruning, "Old restore points could not be deleted");
-            hasChanged = true;
-        }
-
         if (_upload is not { IsCompleted: true } upload || IsUploaded)
         {
-            return hasChanged;
+            return false;
         }
 
         _upload = null;
         _uploadEnded = Clock.GetTimestamp();
-        _uploadTrouble = TroubleOf(upload, "A base could not be stored");
+        Trouble = TroubleOf(upload, "A base could not be stored");
 
         // When one break follows another, bases take at most half of the time.
-        _rest = _uploadTrouble is null ? Clock.GetElapsedTime(_uploadBegan) : (2 * _rest) + policy.Interval;
+        _rest = Trouble is null ? Clock.GetElapsedTime(_uploadBegan) : (2 * _rest) + policy.Interval;
         _rest = _rest < MaxRest ? _rest : MaxRest;
-        return hasChanged || _uploadTrouble is null;
+        return Trouble is null;
     }
 
     public void StartIfDue(ArchiveTail tail)
     {
-        if (_pruningTrouble is not null && Clock.GetElapsedTime(_pruningEnded) >= PruningRetryDelay)
-        {
-            _pruning ??= ArchiveRetention.PruneAsync(archive, Now, policy);
-        }
-
         if (!IsDue(tail))
         {
             // Another node may have stored the base that failed here.
-            _uploadTrouble = null;
+            Trouble = null;
         }
         else if (_upload is null && Clock.GetElapsedTime(_uploadEnded) >= _rest)
         {
@@ -106,13 +99,13 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         }
     }
 
-    private static string? TroubleOf(Task work, string what) =>
-        work.IsCompletedSuccessfully ? null : $"{what}: {work.Exception?.GetBaseException().Message ?? "the store did not answer."}";
+    /// <summary>An old key can be given up only when no restore within the retention needs a base from its time.</summary>
+    private bool HasOtherKey(ArchiveTail tail) => tail.BaseKey != (archive.Keys.Current?.Fingerprint ?? 0);
 
     private bool IsDue(ArchiveTail tail)
     {
         // A new build need not be able to replay the commands of the one before.
-        if (!tail.HasBase || tail.Bases[^1].After < tail.Last!.Deployed)
+        if (!tail.HasBase || tail.Bases[^1].After < tail.Last!.Deployed || HasOtherKey(tail))
         {
             return true;
         }
@@ -143,7 +136,7 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
     /// <summary>The base from which the next one only stores its differences; null if a full one is due.</summary>
     private async Task<StoredBase?> FindFullBaseAsync(ArchiveTail tail)
     {
-        if (tail.Bases is not [.., BaseName last] || tail.BaseBytes < policy.MinDifferentialBytes)
+        if (tail.Bases is not [.., BaseName last] || tail.BaseBytes < policy.MinDifferentialBytes || HasOtherKey(tail))
         {
             return null;
         }
@@ -164,14 +157,15 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
     {
         var encoder = new BaseEncoder(full);
         ClientRuntime runtime = client.Options.Runtime;
-        var file = new PartWriter(archive, ArchiveNames.PartFolder(after.Number, runtime.NextId()), policy.PartBytes, runtime);
+        _folder = ArchiveNames.PartFolder(after.Number, runtime.NextId());
+        var file = new PartWriter(archive, _folder, policy.PartBytes, runtime);
         await using ConfiguredAsyncDisposable closing = file.ConfigureAwait(false);
         BackupSummary summary;
         try
         {
             summary = await new BackupClient(client) { ArchiveBase = encoder }.WriteAsync(file, progress: null, cancellation).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is RequestException or InvalidDataException)
+        catch (Exception fault) when (fault is RequestException or InvalidDataException or IOException)
         {
             await file.AbandonAsync().ConfigureAwait(false);
             throw;
@@ -182,6 +176,8 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         stored.PartBytes = policy.PartBytes;
         stored.Sections.Add(encoder.Sections);
         stored.FullBase = full?.Name.ToString() ?? "";
+        stored.KeyName = archive.Keys.Current?.Name ?? "";
+        stored.KeyFingerprint = archive.Keys.Current?.Fingerprint ?? 0;
         stored.Link = new() { Owner = ArchiveOwners.Of(after.Manifest), Previous = after.Id };
         return (new BaseName(after.Number, new LogTime((ulong)summary.TakenAt.ToUnixTimeMilliseconds())), stored);
     }

@@ -39,7 +39,7 @@ internal sealed class PartWriter(ArchiveObjects archive, string folder, int part
     public Wire.Protos.ArchivedBytes Describe() =>
         new() { Folder = _parts > 0 ? folder : "", Parts = _parts, Tail = UnsafeByteOperations.UnsafeWrap(_part.WrittenMemory), Length = _length };
 
-    /// <summary>Deletes the parts of an upload that was given up. What remains after a failure goes with the retention.</summary>
+    /// <summary>Deletes the parts of an upload that was given up. What remains after a failure is pruned later.</summary>
     public async Task AbandonAsync()
     {
         try

@@ -99,7 +99,7 @@ internal sealed class LogExport(NodeCore node, IOrderAsker asker, LogMark after,
 
         if (!replica.Engine.Log.Holds(First))
         {
-            Refuse("has trimmed entries that the archive lacks", isLocal: true);
+            Refuse(ArchiveGap.TrimmedLog, isLocal: true);
             return null;
         }
 

@@ -72,7 +72,8 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             if (obstacle is null)
             {
                 IEnumerable<string> passed = damage.Select(fault => $"{fault} The base of {ArchiveTime.Text(start.TakenAt)} is used instead.");
-                return choice with { Warnings = [.. passed, .. choice.Warnings, .. ClockWarnings(bases, last, time), .. RivalWarnings()] };
+                string[] general = [.. EncryptionWarnings(), .. ClockWarnings(bases, last, time), .. RivalWarnings()];
+                return choice with { Warnings = [.. passed, .. choice.Warnings, .. general] };
             }
 
             refusal = Refusal(string.Join(' ', damage.Union([obstacle], StringComparer.Ordinal)), choice);
@@ -285,6 +286,10 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         {
             Warnings = point.IsContested ? [$"Two copies of the cluster ran at that time. This is the data of {point.Writer?.Name}."] : [],
         };
+
+    private string[] EncryptionWarnings() => archive is { Keys.Current: not null, HasReadUnencrypted: true }
+        ? ["Objects of that time are not encrypted, so the key cannot show that nobody has changed them."]
+        : [];
 
     /// <summary>A note stays when the cluster that wrote the archive has stopped, and the refused one went on.</summary>
     private string[] RivalWarnings() =>

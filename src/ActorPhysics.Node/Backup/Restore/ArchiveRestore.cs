@@ -11,6 +11,7 @@ namespace ActorPhysics.Hosting.Backup;
 /// <param name="scratchFolder">Where the entries since the base lie until the node stops; null for the folder of temporary files.</param>
 internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFolder) : IRestoreSource, IDisposable
 {
+    private readonly BackupKeys _keys = BackupKeys.Load(request.KeyFile);
     private readonly IArchiveStore _source = ArchiveStores.Open(request.Source);
     private readonly IArchiveStore _target = ArchiveStores.Open(request.Target);
     private readonly CancellationTokenSource _closing = new();
@@ -28,9 +29,9 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
     public string Description =>
         $"the state of {ArchiveTime.Text(ReadManifest().TakenAt)} from the archive '{_source.Location}'. {string.Join(' ', Plan.Warnings)}".TrimEnd();
 
-    private ArchiveObjects Target => new(_target, _closing.Token);
+    private ArchiveObjects Target => new(_target, _closing.Token) { Keys = _keys };
 
-    private ArchiveObjects Source => new(_source, _closing.Token) { ReadRetries = ArchiveObjects.PatientRetries };
+    private ArchiveObjects Source => new(_source, _closing.Token) { Keys = _keys, ReadRetries = ArchiveObjects.PatientRetries };
 
     private RestoreAgreement Agreement => new(request, Source, Target, TimeProvider.System);
 

@@ -6,15 +6,16 @@ namespace ActorPhysics.Hosting.Backup;
 /// <summary>A restore from an archive, as the settings ask for it.</summary>
 /// <param name="Time">See <see cref="ArchiveTime.Parse"/>.</param>
 /// <param name="Target">The address of the restored cluster's own archive.</param>
-internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, string Target)
+/// <param name="KeyFile">See <see cref="BackupKeys.Load"/>.</param>
+internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, string Target, string? KeyFile = null)
 {
-    /// <inheritdoc cref="Of(string, string, bool, string)"/>
+    /// <inheritdoc cref="Of(string, string, bool, string, string)"/>
     public static RestoreRequest? Of(NodeOptions options) =>
-        Of(options.Cluster.RestoreFrom, options.Cluster.RestoreTo, options.Cluster.RestoreHeld, options.Archive.Address);
+        Of(options.Cluster.RestoreFrom, options.Cluster.RestoreTo, options.Cluster.RestoreHeld, options.Archive.Address, options.Archive.KeyFile);
 
     /// <returns>Null if the settings ask for no such restore.</returns>
     /// <exception cref="ArgumentException">They contradict each other.</exception>
-    public static RestoreRequest? Of(string? source, string? time, bool isHeld, string? target)
+    public static RestoreRequest? Of(string? source, string? time, bool isHeld, string? target, string? keyFile = null)
     {
         if (string.IsNullOrWhiteSpace(source))
         {
@@ -36,7 +37,7 @@ internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, s
         _ = ArchiveTime.Parse(time);
         using IArchiveStore old = ArchiveStores.Open(source);
         using IArchiveStore? own = string.IsNullOrWhiteSpace(target) ? null : ArchiveStores.Open(target);
-        return own is not null && !Overlap(old.Location, own.Location) ? new RestoreRequest(source, time, isHeld, target!)
+        return own is not null && !Overlap(old.Location, own.Location) ? new RestoreRequest(source, time, isHeld, target!, keyFile)
             : throw new ArgumentException(
                 "A restored cluster needs an empty archive of its own, in which its nodes agree on the restore: "
                 + $"set Archive (archive.address) to a new address, which is neither '{old.Location}' nor inside it.");

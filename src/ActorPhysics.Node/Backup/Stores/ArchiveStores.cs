@@ -31,7 +31,7 @@ internal static class ArchiveStores
         }
 
         var parsed = ArchiveAddress.Parse(address);
-        return new GuardedArchiveStore(new ProbedArchiveStore(FindProvider(parsed.Scheme).Open(parsed, environment)), clock);
+        return new GuardedArchiveStore(new ProbedArchiveStore(FindProvider(parsed.Scheme).Open(parsed, environment), parsed.Endpoint), clock);
     }
 
     /// <summary>Whether a path given to a command or an option names a store of a cloud provider.</summary>
@@ -43,6 +43,7 @@ internal static class ArchiveStores
     {
         "s3" => Create(Type.GetType("ActorPhysics.S3.S3Provider, ActorPhysics.S3"), "ActorPhysics.S3"),
         "azure" => Create(Type.GetType("ActorPhysics.AzureBlobs.AzureBlobsProvider, ActorPhysics.AzureBlobs"), "ActorPhysics.AzureBlobs"),
+        "gs" => throw new ArgumentException($"{ProbedArchiveStore.GoogleRefusal} {ArchiveAddress.Forms}"),
         _ => throw new ArgumentException($"The archive's address names an unknown kind of store. {ArchiveAddress.Forms}"),
     };
 

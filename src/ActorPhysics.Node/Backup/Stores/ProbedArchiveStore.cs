@@ -4,8 +4,12 @@ namespace ActorPhysics.Hosting.Backup;
 /// Writes to a server only after it has shown that it creates a name once. Some servers that imitate S3 ignore the condition, and others check it
 /// before they take a lock. On those, two clusters could overwrite each other's objects.
 /// </summary>
-internal sealed class ProbedArchiveStore(IArchiveStore store) : IArchiveStore
+/// <param name="endpoint">Null for the provider's own server.</param>
+internal sealed class ProbedArchiveStore(IArchiveStore store, Uri? endpoint) : IArchiveStore
 {
+    public const string GoogleRefusal = "Google Cloud Storage is not supported as an archive. Its interface for S3 does not take If-None-Match on "
+        + "writes, so writers could overwrite each other.";
+
     /// <summary>No name of an object has an underscore, so lists leave this folder out.</summary>
     private const string ProbeFolder = "_probes/";
 
@@ -18,10 +22,15 @@ internal sealed class ProbedArchiveStore(IArchiveStore store) : IArchiveStore
 
     public async Task<bool> TryCreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
     {
+        if (endpoint?.Host.EndsWith(".googleapis.com", StringComparison.Ordinal) == true)
+        {
+            throw new IOException(GoogleRefusal);
+        }
+
         if (!await IsExclusiveAsync(cancellation).ConfigureAwait(false))
         {
             throw new IOException("The server does not enforce conditional writes (If-None-Match: *), so writers could overwrite each other. "
-                + "Upgrade it, or use another store.");
+                + "Use a version of it that does, if there is one, or another store.");
         }
 
         return await store.TryCreateAsync(name, content, cancellation).ConfigureAwait(false);

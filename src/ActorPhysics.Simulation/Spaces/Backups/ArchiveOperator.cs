@@ -36,6 +36,7 @@ internal sealed class ArchiveOperator(SpaceRun run, SeededRandom random) : IWorl
     {
         PartBytes = random.Pick([2048, 1 << 20]),
         MinDifferentialBytes = 0,
+        CheckInterval = TimeSpan.FromSeconds(3),
     };
 
     private BackupLoad? _load;

@@ -6,19 +6,19 @@ namespace ActorPhysics.Hosting.Backup;
 /// <summary>Deletes what no restore within the retention needs.</summary>
 internal static class ArchiveRetention
 {
-    private const int DeletesAtOnce = 16;
-
     /// <summary>
     /// How many of the oldest bases may go. The newest base that is older than the retention stays, because the points after it need it. The time
     /// from one base to the next counts as at most a base interval, so that a clock which jumps cannot empty the archive.
     /// </summary>
-    public static int CountExpired(IReadOnlyList<BaseName> bases, LogTime now, ArchivePolicy policy)
+    /// <param name="watched">How long the caller has known the newest base, by a clock that cannot jump. That time counts in full.</param>
+    public static int CountExpired(IReadOnlyList<BaseName> bases, LogTime now, ArchivePolicy policy, TimeSpan watched = default)
     {
         TimeSpan age = TimeSpan.Zero;
         for (int index = bases.Count - 1; index > 0; index--)
         {
-            TimeSpan step = ArchiveTime.Between(bases[index].TakenAt, index == bases.Count - 1 ? now : bases[index + 1].TakenAt);
-            age += TimeSpan.FromTicks(Math.Clamp(step.Ticks, 0, policy.BaseInterval.Ticks));
+            bool isNewest = index == bases.Count - 1;
+            TimeSpan step = ArchiveTime.Between(bases[index].TakenAt, isNewest ? now : bases[index + 1].TakenAt);
+            age += TimeSpan.FromTicks(Math.Clamp(step.Ticks, 0, Math.Max(policy.BaseInterval.Ticks, isNewest ? watched.Ticks : 0)));
             if (age >= policy.Retention)
             {
                 return index;
@@ -28,26 +28,32 @@ internal static class ArchiveRetention
         return 0;
     }
 
-    /// <summary>Bases go first, so that a crash leaves none without its parts or points.</summary>
-    public static async Task PruneAsync(ArchiveObjects archive, LogTime now, ArchivePolicy policy)
+    /// <summary>
+    /// How many of the expired bases can go. The oldest base that stays is read first. If it is damaged, an earlier one stays to stand in for it,
+    /// so the last whole base is never deleted.
+    /// </summary>
+    public static async Task<int> CountDeletableAsync(ArchiveObjects archive, ArchiveCheck check, List<BaseName> bases, int expired)
     {
-        List<BaseName> bases = await archive.ListBasesAsync().ConfigureAwait(false);
-        int expired = CountExpired(bases, now, policy);
-        if (bases.Count == 0)
+        while ((expired = await CountUnneededAsync(archive, bases, expired).ConfigureAwait(false)) > 0
+            && await check.FindDamageAsync(bases[expired]).ConfigureAwait(false) is not null)
         {
-            return;
+            expired--;
         }
 
-        expired = await CountUnneededAsync(archive, bases, expired).ConfigureAwait(false);
+        return expired;
+    }
 
+    /// <summary>Deletes the oldest bases, and then what only they needed, so that a crash leaves no base without its parts or points.</summary>
+    public static async Task DeleteOldestAsync(ArchiveObjects archive, List<BaseName> bases, int count)
+    {
         // A differential base goes before its full one.
-        foreach (BaseName name in bases.Take(expired).Reverse())
+        foreach (BaseName name in bases.Take(count).Reverse())
         {
             await archive.DeleteAsync(name.ToString()).ConfigureAwait(false);
         }
 
         // An earlier attempt may have failed after it deleted the bases.
-        if (expired == 0 && !await archive.HasPointAsync(bases[0].After - 1).ConfigureAwait(false))
+        if (count == 0 && (bases.Count == 0 || !await archive.HasPointAsync(bases[0].After - 1).ConfigureAwait(false)))
         {
             return;
         }
@@ -55,10 +61,7 @@ internal static class ArchiveRetention
         foreach (string folder in (string[])[ArchiveNames.Parts, ArchiveNames.Points])
         {
             IReadOnlyList<string> names = await archive.ListAsync(folder).ConfigureAwait(false);
-            foreach (string[] some in names.Where(name => ArchiveNames.PointOf(name) < bases[expired].After).Chunk(DeletesAtOnce))
-            {
-                await Task.WhenAll(some.Select(archive.DeleteAsync)).ConfigureAwait(false);
-            }
+            await archive.DeleteAllAsync(names.Where(name => ArchiveNames.PointOf(name) < bases[count].After)).ConfigureAwait(false);
         }
     }
 

@@ -1,0 +1,48 @@
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Backup;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Frees room in an archive at an operator's word, and reports on the error stream. It needs no cluster, and writes nothing.</summary>
+internal static class ArchivePruning
+{
+    /// <param name="keptFrom">The earliest time that must stay restorable; null for the latest.</param>
+    public static async Task RunAsync(ArchiveObjects archive, LogTime? keptFrom, bool isDryRun)
+    {
+        if (keptFrom?.UnixMilliseconds > (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+        {
+            throw new ArgumentException($"--prune-before names a time in the future. To keep only the newest base, give '{ArchiveTime.Latest}'.");
+        }
+
+        List<BaseName> bases = await archive.ListBasesAsync();
+        int expired = bases.TakeWhile(name => keptFrom is null || name.TakenAt <= keptFrom).SkipLast(1).Count();
+        int count = await ArchiveRetention.CountDeletableAsync(archive, await ArchiveCheck.OpenAsync(archive), bases, expired);
+        if (!isDryRun)
+        {
+            await ArchiveRetention.DeleteOldestAsync(archive, bases, count);
+        }
+
+        string verb = isDryRun ? "would delete" : "deleted";
+        string start = count == 0 ? "" : $", and the restore points before {ArchiveTime.Text(bases[count].TakenAt)}";
+        await Console.Error.WriteLineAsync($"{verb} {count} of {bases.Count} bases{start}");
+        if (count < expired)
+        {
+            await Console.Error.WriteLineAsync($"{expired - count} earlier bases stay, because a later one is differential or damaged");
+        }
+
+        List<UnfinishedUpload> uploads = await new UnfinishedUploads(archive).FindAsync(from: bases.ElementAtOrDefault(count).After);
+        int recent = uploads.RemoveAll(upload => upload.Number >= bases.LastOrDefault().After);
+        if (!isDryRun)
+        {
+            await archive.DeleteAllAsync(uploads.SelectMany(upload => upload.Parts));
+        }
+
+        await Console.Error.WriteLineAsync($"{verb} {uploads.Count} failed uploads");
+        if (recent > 0)
+        {
+            await Console.Error.WriteLineAsync(
+                $"{recent} uploads since the newest base may be under way; a running cluster deletes them if they stand still");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using ActorPhysics.Client.Tests.Fakes;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Backup;
+
+namespace ActorPhysics.Hosting.Tests.Archive;
+
+public sealed class ArchiveUpkeepTests : WrittenArchive
+{
+    private const string PartOfSecondBase = "parts/0000000003-0000000000000023/000001";
+
+    private readonly ManualClock _clock = new();
+
+    [Theory]
+    [InlineData("flip")]
+    [InlineData("delete")]
+    public async Task The_last_whole_base_stays_although_it_has_expired(string damage)
+    {
+        await WriteUsualAsync();
+        Damage(PartOfSecondBase, damage);
+
+        await PrunerOf(retentionSeconds: 1).PruneAsync(At(60));
+
+        Assert.Equal((At(11), At(50)), (Find(null).Base.TakenAt, Find(null).Manifest.TakenAt));
+    }
+
+    [Fact]
+    public async Task Bases_expire_while_no_new_one_is_stored_but_not_by_a_jump_of_the_clock()
+    {
+        await WriteUsualAsync();
+        ArchivePruner pruner = PrunerOf(retentionSeconds: 100);
+
+        await pruner.PruneAsync(At(1000));
+        Assert.Equal(2, (await Objects.ListBasesAsync()).Count);
+
+        _clock.Advance(TimeSpan.FromSeconds(100));
+        await pruner.PruneAsync(At(1100));
+        Assert.Equal(At(35), Assert.Single(await Objects.ListBasesAsync()).TakenAt);
+    }
+
+    [Fact]
+    public async Task Only_an_upload_that_nothing_names_and_that_stands_still_is_deleted()
+    {
+        await WriteUsualAsync();
+        string[] folders = [.. new ulong[] { 3, 7, 5, 5, 6 }.Select((number, id) => ArchiveNames.PartFolder(number, (ulong)id))];
+        await Task.WhenAll(folders.Select(folder => Objects.TryCreateAsync(ArchiveNames.Part(folder, 0), "part"u8)));
+        await Objects.TryCreateAsync(ArchiveNames.Point(6), (Last! with { Logs = new() { Folder = folders[4], Parts = 1 } }).ToMessage());
+        IReadOnlyList<string> before = await Objects.ListAsync("");
+        ArchivePruner pruner = PrunerOf(retentionSeconds: 100_000);
+
+        await pruner.PruneAsync(At(60), ownUpload: folders[2]);
+        Assert.Equal(before, await Objects.ListAsync(""));
+
+        _clock.Advance(TimeSpan.FromMinutes(15));
+        await Objects.TryCreateAsync(ArchiveNames.Part(folders[3], 1), "part"u8);
+        await pruner.PruneAsync(At(960), ownUpload: folders[2]);
+        Assert.Equal([$"{folders[0]}000000", $"{folders[1]}000000"], before.Except(await Objects.ListAsync("")));
+    }
+
+    [Fact]
+    public async Task A_check_finds_the_damage_of_every_object_that_a_restore_misses()
+    {
+        await WriteUsualAsync();
+        Assert.Empty((await CheckAsync()).Damage.Findings);
+
+        // No restore needs the point before the first base.
+        foreach (string name in (await Objects.ListAsync("")).Where(name => ArchiveNames.HoldsData(name) && name != ArchiveNames.Point(1)))
+        {
+            string path = Path.Combine(Folder.FullName, name);
+            byte[] whole = await File.ReadAllBytesAsync(path);
+            Damage(name, "flip");
+            Assert.Contains($"'{name}' is damaged", Assert.Single((await CheckAsync()).Damage.Findings), StringComparison.Ordinal);
+            await File.WriteAllBytesAsync(path, whole);
+        }
+
+        Assert.Equal(2, (await Objects.ListAsync(ArchiveNames.Checks)).Count);
+    }
+
+    [Fact]
+    public async Task A_damaged_point_breaks_the_times_up_to_the_next_base_until_it_is_pruned()
+    {
+        await WriteUsualAsync();
+        Damage(ArchiveNames.Point(3), "delete");
+
+        ArchiveTail tail = await CheckAsync();
+        Assert.True(tail.HasBase);
+        Assert.Matches("between .*:20.000Z and .*:35.000Z", Assert.Single(tail.Damage.Findings));
+
+        await PrunerOf(retentionSeconds: 1).PruneAsync(At(60));
+        Assert.Empty((await ArchiveTail.ReadAsync(Objects)).Damage.Findings);
+    }
+
+    [Fact]
+    public async Task No_time_is_claimed_that_a_damaged_point_or_base_has_broken()
+    {
+        await WriteUsualAsync();
+        Damage(ArchiveNames.Point(4), "flip");
+        Damage("parts/0000000001-000000000000000b/000000", "flip");
+
+        ArchiveTail tail = await CheckAsync();
+
+        Assert.Equal((false, At(35), At(35)), (tail.HasBase, tail.Bases[0].TakenAt, tail.Restorable));
+    }
+
+    [Theory]
+    [InlineData(2, "is from another cluster")]
+    [InlineData(1, "does not continue")]
+    public async Task A_check_finds_a_point_of_another_history(ulong lineage, string reason)
+    {
+        await WriteWithStrangerAsync(ArchiveNames.Point(4), lineage, forkedAt: 38);
+
+        Assert.Contains(reason, Assert.Single((await CheckAsync()).Damage.Findings), StringComparison.Ordinal);
+    }
+
+    private ArchivePruner PrunerOf(int retentionSeconds) =>
+        new(Objects, new ArchivePolicy(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(retentionSeconds)), _clock);
+
+    private async Task<ArchiveTail> CheckAsync()
+    {
+        await ArchiveDamage.StoreReportAsync(Objects, await (await ArchiveCheck.OpenAsync(Objects)).RunAsync(At(60)));
+        return await ArchiveTail.ReadAsync(Objects);
+    }
+}

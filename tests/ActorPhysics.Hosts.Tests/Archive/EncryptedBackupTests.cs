@@ -1,0 +1,79 @@
+using System.Text;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Testing;
+using ActorPhysics.Wire.Backup;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests.Archive;
+
+public sealed class EncryptedBackupTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");
+    private readonly BackupKeyFiles _keys;
+
+    public EncryptedBackupTests() => _keys = new BackupKeyFiles(_folder.FullName);
+
+    private string Archive => Path.Combine(_folder.FullName, "archive");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Theory]
+    [BothHosts]
+    public async Task After_a_rotation_the_new_key_alone_restores_and_a_node_without_the_key_stores_nothing(Host host)
+    {
+        await using (HostCluster old = ArchivedCluster.New(host, Archive, nodes: 1))
+        {
+            await StartWithAsync(old, _keys.FileOf("first"));
+            await old.UntilArchivedAsync();
+            await old.StopAsync(1);
+
+            await StartWithAsync(old, keyFile: null);
+            ArchiveStatus status = await old.UntilArchiveAsync(status => status.NeedsAttention);
+            Assert.Contains("is encrypted with the key 'first'", status.Trouble, StringComparison.Ordinal);
+            await old.StopAsync(1);
+
+            await StartWithAsync(old, _keys.FileOf("second", "first"));
+            await HostCluster.UntilAsync(() => Task.FromResult(Directory.GetFiles(Path.Combine(Archive, "bases")).Length == 2));
+            await old.UntilArchivedAsync();
+        }
+
+        string[] objects = [.. ((string[])["bases", "parts", "points"])
+            .SelectMany(folder => Directory.GetFiles(Path.Combine(Archive, folder), "*", SearchOption.AllDirectories))];
+        Assert.All(objects, file => Assert.Equal("APCRYPT1", Encoding.ASCII.GetString(File.ReadAllBytes(file), 0, 8)));
+
+        await using HostCluster restored =
+            await ArchivedCluster.Restored(host, Archive, "latest", $"{Archive}-next", nodes: 1, keyFile: _keys.FileOf("second")).StartAsync();
+        Assert.Equal(4, await restored.AddAsync("w0", 1));
+    }
+
+    [Fact]
+    public async Task The_variable_alone_makes_the_commands_write_and_read_encrypted_files()
+    {
+        await using (HostCluster cluster = await ArchivedCluster.New(Host.Standalone, Archive, nodes: 1).StartAsync())
+        {
+            await cluster.AddAsync("w0", 987_654_321);
+            await cluster.UntilArchivedAsync();
+        }
+
+        CliResult result = await CommandLine.ShellAsync(_folder.FullName, $"""
+            ap backup plain --from archive
+            export ACTORPHYSICS_BACKUP_KEY_FILE='{_keys.FileOf("first")}'
+            ap backup secret --from archive
+            ap entities get wallet w0 --backup secret
+            """);
+
+        Assert.True(result.ExitCode == 0 && result.Output.Contains("987654321", StringComparison.Ordinal), result.ToString());
+        Assert.Equal((true, false), (ShowsCents("plain"), ShowsCents("secret")));
+        CliResult keyless = await CommandLine.RunAsync("restore", Path.Combine(_folder.FullName, "secret"), "--verify");
+        Assert.Contains("is encrypted with the key 'first'", keyless.FirstError, StringComparison.Ordinal);
+
+        bool ShowsCents(string file) => File.ReadAllBytes(Path.Combine(_folder.FullName, file)).AsSpan().IndexOf("987654321"u8) >= 0;
+    }
+
+    private static async Task StartWithAsync(HostCluster cluster, string? keyFile)
+    {
+        cluster.Overrides = _ => $"actorphysics.{ArchivedCluster.KeySetting(keyFile)}";
+        await cluster.StartAsync(1);
+        await cluster.AddAsync("w0", 1);
+    }
+}
