@@ -60,6 +60,21 @@ public sealed class TimerCancellationTests
     }
 
     [Fact]
+    public void A_new_timer_does_not_wait_a_round_trip_for_each_overdue_one_that_was_cancelled()
+    {
+        _shard.Wait(60_000);
+        Assert.Equal(5001, TimersAfterJob());
+        _shard.Commit(Entity, new Outcome { Deleted = true });
+        _shard.Commit(Entity, TestShard.Setting(TestShard.Timer("new", _shard.Now)));
+        _shard.Wait(0);
+        ulong before = _shard.State.Applied.Index.Value;
+
+        Assert.Equal("new", Assert.Single(_shard.Plan()).Item.Call.Origin.Timer);
+
+        Assert.InRange(_shard.State.Applied.Index.Value - before, 1UL, 200UL);
+    }
+
+    [Fact]
     public void A_corrected_clock_sets_no_void_timer_again()
     {
         _shard.Wait(0);

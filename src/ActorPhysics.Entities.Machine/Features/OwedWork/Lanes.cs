@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -11,6 +12,9 @@ internal sealed class Lanes(EntityTables tables)
 {
     private const int RowOverheadBytes = 40;
     private const int AveragedItems = 16;
+
+    // Each firing of a cancelled timer would otherwise take a round trip. It decides replicated state, so it cannot change.
+    private const int MaxSkippedFirings = 64;
 
     // What the leader's scheduler has yet to hear of. It decides no state.
     private readonly Dictionary<(string Queue, LaneState State), byte[]> _lowestAdded = [];
@@ -68,16 +72,26 @@ internal sealed class Lanes(EntityTables tables)
         Release(key, lane.Head);
         tables.Queues.Count(lane.Head, -1);
 
+        int skipsLeft = context.MachineVersion >= EntityRequests.TimerJobVersion ? MaxSkippedFirings : 0;
+
         // Cancelled calls leave gaps.
         for (ulong position = lane.Head.Position + 1; position < lane.End; position++)
         {
             byte[] itemKey = OwedKeys.Item(key, position);
-            if (tables.Find(itemKey, OwedItem.Parser) is { } next)
+            if (tables.Find(itemKey, OwedItem.Parser) is not { } next)
             {
-                tables.Store.Delete(itemKey);
-                MakeHead(context, key, lane, next);
-                return;
+                continue;
             }
+
+            if (skipsLeft-- > 0 && IsCancelledFiring(key, next))
+            {
+                RemoveFollower(key, next);
+                continue;
+            }
+
+            tables.Store.Delete(itemKey);
+            MakeHead(context, key, lane, next);
+            return;
         }
 
         tables.Store.Delete(key);
@@ -111,6 +125,9 @@ internal sealed class Lanes(EntityTables tables)
             tables.Store.Delete(OwedKeys.Deadline(item.Deadline, OwedKeys.Item(lane, item.Position)));
         }
     }
+
+    private bool IsCancelledFiring(ReadOnlySpan<byte> lane, OwedItem item) =>
+        item.Call.Origin is { TimerToken: not 0 } firing && TimerRows.FindAwaited(tables, EntityKeys.EntityOf(lane), firing) is null;
 
     /// <summary>Start-time fair queuing (Goyal, Vin and Cheng, 1996), with one turn for each item.</summary>
     private ulong NextTurn(EntityRow sender, QueueRow queue)
