@@ -71,7 +71,14 @@ internal static class ArchiveCommand
                 await ArchiveSummary.PrintAsync(tail, archive);
             }
 
-            return parsed.GetValue(check) && tail.Damage.Findings is not [] ? ExitCodes.Failed : ExitCodes.Done;
+            if (!parsed.GetValue(check))
+            {
+                return ExitCodes.Done;
+            }
+
+            // This throws if the object is damaged. No restore needs it, so the findings leave it out.
+            await archive.FindAsync(ArchiveNames.Owner);
+            return tail.Damage.Findings is [] ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
     }

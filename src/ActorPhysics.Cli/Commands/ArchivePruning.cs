@@ -17,7 +17,8 @@ internal static class ArchivePruning
 
         List<BaseName> bases = await archive.ListBasesAsync();
         int expired = bases.TakeWhile(name => keptFrom is null || name.TakenAt <= keptFrom).SkipLast(1).Count();
-        int count = await ArchiveRetention.CountDeletableAsync(archive, await ArchiveCheck.OpenAsync(archive), bases, expired);
+        ArchiveCheck check = await ArchiveCheck.OpenAsync(archive);
+        int count = await ArchiveRetention.CountDeletableAsync(archive, check, bases, expired);
         if (!isDryRun)
         {
             await ArchiveRetention.DeleteOldestAsync(archive, bases, count);
@@ -28,7 +29,10 @@ internal static class ArchivePruning
         await Console.Error.WriteLineAsync($"{verb} {count} of {bases.Count} bases{start}");
         if (count < expired)
         {
-            await Console.Error.WriteLineAsync($"{expired - count} earlier bases stay, because a later one is differential or damaged");
+            string reason = await check.FindDamageAsync(bases[expired]) is { } damage
+                ? $"the base of {ArchiveTime.Text(bases[expired].TakenAt)} cannot be used. {TerminalText.Escape(damage)}"
+                : "a differential base needs the first of them";
+            await Console.Error.WriteLineAsync($"{expired - count} earlier base(s) stay, because {reason}");
         }
 
         List<UnfinishedUpload> uploads = await new UnfinishedUploads(archive).FindAsync(from: bases.ElementAtOrDefault(count).After);

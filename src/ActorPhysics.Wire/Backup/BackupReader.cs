@@ -22,7 +22,7 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
 
     /// <summary>Whether it begins as a backup does, encrypted or not.</summary>
     public static bool HasMagic(Stream input) =>
-        ReadMagic(input) is var magic && (magic.SequenceEqual(BackupWriter.Magic) || magic.SequenceEqual(SegmentCipher.Magic));
+        ReadMagic(input) is var magic && (magic.SequenceEqual(BackupWriter.Magic) || magic.SequenceEqual(SegmentCipher.FileMagic));
 
     /// <summary>Returns the file's content, decrypted with the environment's keys if it needs them. The stream can seek.</summary>
     public static Stream OpenFile(string path)
@@ -35,7 +35,7 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
                 throw new ArgumentException($"'{path}' is a pipe. Save the backup to a file first.");
             }
 
-            bool isEncrypted = ReadMagic(file).SequenceEqual(SegmentCipher.Magic);
+            bool isEncrypted = ReadMagic(file).SequenceEqual(SegmentCipher.FileMagic);
             file.Position = 0;
             return isEncrypted ? new DecryptingStream(file, BackupKeys.Load(), context: "", $"The backup '{path}'") : file;
         }

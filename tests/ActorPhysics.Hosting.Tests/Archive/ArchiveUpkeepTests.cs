@@ -93,12 +93,13 @@ public sealed class ArchiveUpkeepTests : WrittenArchive
     public async Task No_time_is_claimed_that_a_damaged_point_or_base_has_broken()
     {
         await WriteUsualAsync();
-        Damage(ArchiveNames.Point(4), "flip");
+        await PointAsync(55);
+        Damage(ArchiveNames.Point(5), "flip");
         Damage("parts/0000000001-000000000000000b/000000", "flip");
 
         ArchiveTail tail = await CheckAsync();
 
-        Assert.Equal((false, At(35), At(35)), (tail.HasBase, tail.Bases[0].TakenAt, tail.Restorable));
+        Assert.Equal((false, At(35), At(40)), (tail.HasBase, tail.Bases[0].TakenAt, tail.Restorable));
     }
 
     [Theory]

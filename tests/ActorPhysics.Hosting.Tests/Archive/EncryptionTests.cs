@@ -83,11 +83,13 @@ public sealed class EncryptionTests : WrittenArchive
         Assert.Contains("not encrypted", Assert.Single(Find(40).Warnings), StringComparison.Ordinal);
 
         Keys = BackupKeys.None;
-        Assert.Matches("the key 'first' .* Set ACTORPHYSICS_BACKUP_KEY_FILE", Assert.Throws<IOException>(() => Find(null)).Message);
+        Assert.Matches("the key 'first' .* Set ACTORPHYSICS_BACKUP_KEY_FILE", Assert.ThrowsAny<IOException>(() => Find(null)).Message);
         Keys = BackupKeys.Load(_keys.FileOf("second"));
-        Assert.Matches("the key 'first' .* has only 'second'", (await Assert.ThrowsAsync<IOException>(() => ArchiveTail.ReadAsync(Objects))).Message);
+        IOException missing = await Assert.ThrowsAnyAsync<IOException>(() => ArchiveTail.ReadAsync(Objects));
+        Assert.Matches("the key 'first' .* has only 'second'", missing.Message);
+        Assert.Empty(await new UnfinishedUploads(Objects).FindAsync(from: 0));
         Keys = BackupKeys.Load(new BackupKeyFiles(Folder.FullName).FileOf("first"));
-        Assert.Matches("the key 'first' .* a different key of that name", Assert.Throws<IOException>(() => Find(null)).Message);
+        Assert.Matches("the key 'first' .* a different key of that name", Assert.ThrowsAny<IOException>(() => Find(null)).Message);
         Keys = BackupKeys.Load(_keys.FileOf("second", "first"));
         Assert.Equal(At(55), Find(null).Manifest.TakenAt);
     }

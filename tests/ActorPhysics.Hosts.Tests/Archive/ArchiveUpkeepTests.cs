@@ -43,6 +43,23 @@ public sealed class ArchiveUpkeepTests : IDisposable
     }
 
     [Fact]
+    public async Task A_damaged_name_of_the_owner_is_written_anew()
+    {
+        await using HostCluster cluster = await ArchivedCluster.New(Host.Standalone, Archive, nodes: 1).StartAsync();
+        await cluster.UntilArchivedAsync();
+        await cluster.StopAsync(1);
+        string owner = Path.Combine(Archive, ArchiveNames.Owner);
+        byte[] whole = await File.ReadAllBytesAsync(owner);
+        await File.WriteAllBytesAsync(owner, whole[1..]);
+        Assert.Equal(1, (await CommandLine.RunAsync("archive", Archive, "--check")).ExitCode);
+
+        await cluster.StartAsync(1);
+        await cluster.UntilArchivedAsync();
+
+        Assert.Equal(whole, await File.ReadAllBytesAsync(owner));
+    }
+
+    [Fact]
     public async Task A_store_that_takes_no_write_is_pruned()
     {
         await using HostCluster cluster = await StartFilledAsync();

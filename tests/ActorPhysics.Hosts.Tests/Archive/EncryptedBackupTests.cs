@@ -30,6 +30,7 @@ public sealed class EncryptedBackupTests : IDisposable
             await StartWithAsync(old, keyFile: null);
             ArchiveStatus status = await old.UntilArchiveAsync(status => status.NeedsAttention);
             Assert.Contains("is encrypted with the key 'first'", status.Trouble, StringComparison.Ordinal);
+            Assert.DoesNotContain("no restore point yet", (await old.RunAsync("health")).Output, StringComparison.Ordinal);
             await old.StopAsync(1);
 
             await StartWithAsync(old, _keys.FileOf("second", "first"));
@@ -39,7 +40,8 @@ public sealed class EncryptedBackupTests : IDisposable
 
         string[] objects = [.. ((string[])["bases", "parts", "points"])
             .SelectMany(folder => Directory.GetFiles(Path.Combine(Archive, folder), "*", SearchOption.AllDirectories))];
-        Assert.All(objects, file => Assert.Equal("APCRYPT1", Encoding.ASCII.GetString(File.ReadAllBytes(file), 0, 8)));
+        Assert.All(objects, file => Assert.Equal("APENCOB1", Encoding.ASCII.GetString(File.ReadAllBytes(file), 0, 8)));
+        Assert.DoesNotContain(objects, file => BackupReader.HasMagic(new MemoryStream(File.ReadAllBytes(file))));
 
         await using HostCluster restored =
             await ArchivedCluster.Restored(host, Archive, "latest", $"{Archive}-next", nodes: 1, keyFile: _keys.FileOf("second")).StartAsync();

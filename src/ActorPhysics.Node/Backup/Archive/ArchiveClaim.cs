@@ -129,9 +129,21 @@ internal sealed class ArchiveClaim(ClientOptions client, ArchiveObjects archive,
     private async Task<ArchiveOwner> TakeUnownedAsync(ArchiveOwner own)
     {
         ArchiveTail tail = await ArchiveTail.ReadAsync(archive).ConfigureAwait(false);
-        return tail.LastWhole is { } last && ArchiveOwners.Of(last.Manifest) is var writer && ArchiveOwners.Differ(writer, own)
-            ? writer
-            : await archive.CreateOrReadAsync(ArchiveNames.Owner, own, ArchiveOwner.Parser).ConfigureAwait(false);
+        if (tail.LastWhole is { } last && ArchiveOwners.Of(last.Manifest) is var writer && ArchiveOwners.Differ(writer, own))
+        {
+            return writer;
+        }
+
+        try
+        {
+            return await archive.CreateOrReadAsync(ArchiveNames.Owner, own, ArchiveOwner.Parser).ConfigureAwait(false);
+        }
+        catch (InvalidDataException) when (tail.LastWhole is not null)
+        {
+            // The object is damaged, and the points say what it held.
+            await archive.DeleteAsync(ArchiveNames.Owner).ConfigureAwait(false);
+            return await archive.CreateOrReadAsync(ArchiveNames.Owner, own, ArchiveOwner.Parser).ConfigureAwait(false);
+        }
     }
 
     private async Task LeaveNoteAsync(bool isRefused)

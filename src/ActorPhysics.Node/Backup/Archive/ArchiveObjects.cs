@@ -67,7 +67,7 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
             return null;
         }
 
-        if (stored.AsSpan().StartsWith(SegmentCipher.Magic))
+        if (stored.AsSpan().StartsWith(SegmentCipher.ObjectMagic))
         {
             return ArchiveEnvelope.Open(name, ArchiveEnvelope.Decrypt(name, stored, Keys));
         }

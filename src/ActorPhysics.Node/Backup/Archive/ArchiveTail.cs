@@ -38,6 +38,11 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
     {
         get
         {
+            if (Bases is [.., BaseName start] && Damage.FirstPointAfter(start) is { } damaged && damaged.Number <= MissingPoint)
+            {
+                return new LogTime(damaged.WholeThroughMs);
+            }
+
             LogTime ofPoints = HasBase ? Last!.Time : Gaps.LastOrDefault(gap => gap.IsOpen)?.From ?? default;
             return Bases is [.., BaseName newest] && newest.TakenAt > ofPoints ? newest.TakenAt : ofPoints;
         }
@@ -72,7 +77,7 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         return new ArchiveTail(number, whole?.Number == number ? whole : null, [.. bases], baseBytes)
         {
             LastWhole = whole,
-            MissingPoint = bases is [.., BaseName start] ? damage.FirstPointAfter(start) ?? FirstMissing(points, start.After) : null,
+            MissingPoint = bases is [.., BaseName start] ? FirstMissing(points, start.After) ?? damage.FirstPointAfter(start)?.Number : null,
             Damage = damage,
             BaseKey = newest?.KeyFingerprint ?? 0,
         };

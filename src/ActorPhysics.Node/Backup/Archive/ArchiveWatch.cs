@@ -123,7 +123,8 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
             return OwnTrouble is null ? DescribeRecentGap() : $"{node.Id} could not take it over: {OwnTrouble.TrimEnd('.')}";
         }
 
-        string last = Status.Restorable == default ? "there is no restore point yet"
+        string none = Status.NeedsAttention ? "no restore point is known" : "there is no restore point yet";
+        string last = Status.Restorable == default ? none
             : Age < TimeSpan.FromMinutes(1) ? "the last restore point is less than a minute old"
             : $"the last restore point is of {ArchiveTime.Text(Status.Restorable)}, {(int)Age.TotalMinutes} min ago";
         string reason = Status switch

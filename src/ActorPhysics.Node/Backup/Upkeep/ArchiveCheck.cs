@@ -68,6 +68,7 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
     {
         Queue<Task<RestorePoint>> reads = [];
         RestorePoint? previous = null;
+        LogTime whole = start.TakenAt;
         for (ulong number = start.After + 1; number <= last; number++)
         {
             if (reads.Count == 0)
@@ -84,10 +85,10 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
                 RestorePoint point = await reads.Dequeue().ConfigureAwait(false);
                 await CheckAsync(point, previous).ConfigureAwait(false);
                 previous = point;
+                whole = point.Continues(start) ? LogTime.Max(whole, point.Time) : whole;
             }
             catch (InvalidDataException fault)
             {
-                LogTime whole = LogTime.Max(start.TakenAt, previous?.Time ?? default);
                 return new Protos.DamagedPoint { Number = number, Reason = fault.Message, WholeThroughMs = whole.UnixMilliseconds };
             }
         }

@@ -39,7 +39,7 @@ internal sealed class ArchiveDamage(Protos.CheckReport report, IReadOnlyList<Bas
     public bool Affects(BaseName name) => report.Bases.Any(damaged => damaged.Name == name.ToString());
 
     /// <summary>Null if no point after the base is damaged.</summary>
-    public ulong? FirstPointAfter(BaseName start) => report.Points.FirstOrDefault(point => point.Number > start.After)?.Number;
+    public Protos.DamagedPoint? FirstPointAfter(BaseName start) => report.Points.FirstOrDefault(point => point.Number > start.After);
 
     private static async Task<(string[] Names, ulong Last)> ListReportsAsync(ArchiveObjects archive)
     {

@@ -38,9 +38,9 @@ internal sealed class UnfinishedUploads(ArchiveObjects archive)
                     found.Add(new UnfinishedUpload(folder.Key, number, [.. folder]));
                 }
             }
-            catch (InvalidDataException)
+            catch (Exception fault) when (fault is InvalidDataException or MissingKeyException)
             {
-                // The damaged object may name the folder, and somebody may have a whole copy of it.
+                // The object may name the folder, and somebody may have a whole copy of it, or its key.
                 _finished.Add(folder.Key);
             }
         }

@@ -44,7 +44,7 @@ internal sealed class BackupKeys
     }
 
     /// <param name="subject">What needs the key, as the start of a sentence.</param>
-    /// <exception cref="IOException">There is no such key. That is no damage, so nothing may replace or pass over the data.</exception>
+    /// <exception cref="MissingKeyException">There is no such key.</exception>
     public BackupKey Require(string name, ulong fingerprint, string subject)
     {
         if (_keys.Find(key => key.Fingerprint == fingerprint) is { } found)
@@ -55,10 +55,10 @@ internal sealed class BackupKeys
         string needed = $"{subject} is encrypted with the key {BackupKey.Describe(name, fingerprint)}";
         if (_file is null)
         {
-            throw new IOException($"{needed}. Set {Variable} to a file that has it.");
+            throw new MissingKeyException($"{needed}. Set {Variable} to a file that has it.");
         }
 
-        throw new IOException(_keys.Exists(key => key.Name == name)
+        throw new MissingKeyException(_keys.Exists(key => key.Name == name)
             ? $"{needed}, and '{_file}' has a different key of that name."
             : $"{needed}, and '{_file}' has only {string.Join(", ", _keys)}.");
     }

@@ -30,7 +30,9 @@ internal sealed class SegmentCipher : IDisposable
         _aes = new AesGcm(key.Derive([.. header, .. Encoding.UTF8.GetBytes(context)]), TagBytes);
     }
 
-    public static ReadOnlySpan<byte> Magic => "APCRYPT1"u8;
+    public static ReadOnlySpan<byte> FileMagic => "APENCFL1"u8;
+
+    public static ReadOnlySpan<byte> ObjectMagic => "APENCOB1"u8;
 
     public BackupKey Key { get; }
 
@@ -41,7 +43,7 @@ internal sealed class SegmentCipher : IDisposable
     public static SegmentCipher Begin(Stream output, BackupKey key, string context)
     {
         byte[] header = new byte[HeaderBytes];
-        Magic.CopyTo(header);
+        (context.Length == 0 ? FileMagic : ObjectMagic).CopyTo(header);
         Encoding.ASCII.GetBytes(key.Name, header.AsSpan(NameAt..FingerprintAt));
         BinaryPrimitives.WriteUInt64BigEndian(header.AsSpan(FingerprintAt), key.Fingerprint);
         RandomNumberGenerator.Fill(header.AsSpan(SaltAt..ChecksumAt));
