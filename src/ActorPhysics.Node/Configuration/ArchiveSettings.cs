@@ -31,5 +31,8 @@ public sealed record ArchiveSettings
     /// <summary>The file with the keys that encrypt the archive; null for the one in <c>ACTORPHYSICS_BACKUP_KEY_FILE</c>, if that is set.</summary>
     public string? KeyFile { get; init; }
 
+    /// <summary>How long health shows a gap from a trimmed log after it has ended. Such gaps come again, and each may be too short to see.</summary>
+    internal TimeSpan TrimmedLogShownFor { get; init; } = TimeSpan.FromMinutes(15);
+
     internal bool IsOn => !string.IsNullOrWhiteSpace(Address);
 }

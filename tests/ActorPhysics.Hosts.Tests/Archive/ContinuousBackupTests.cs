@@ -127,7 +127,7 @@ public sealed class ContinuousBackupTests : IDisposable
         Assert.Equal(3, await CentsAtAsync("latest"));
         health = Health.OfNode(await cluster.StatusAsync(1));
         Assert.Equal(hasGap ? HealthLevel.Degraded : HealthLevel.Healthy, health.Level);
-        Assert.All(health.Problems, problem => Assert.Matches("no restore point between .* raise archive.max-held-log-bytes", problem.Description));
+        Assert.All(health.Problems, problem => Assert.Contains("has trimmed entries", problem.Description, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -19,9 +19,6 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     // An election or a restart may cost this much, beside the interval of points.
     private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
 
-    // Such gaps come again under the same load, and each may be too short for anybody to see.
-    private static readonly TimeSpan TrimmedLogShownFor = TimeSpan.FromMinutes(15);
-
     private MonotonicTime _showsTrimmedLogUntil;
     private MonotonicTime? _startedAt;
     private MonotonicTime? _advancedAt;
@@ -101,7 +98,7 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
 
         if (heard.LastGap is { IsOpen: true, IsOfTrimmedLog: true })
         {
-            _showsTrimmedLogUntil = node.Loop.Now + TrimmedLogShownFor;
+            _showsTrimmedLogUntil = node.Loop.Now + node.Options.Archive.TrimmedLogShownFor;
         }
 
         // An archiver that has just taken over knows nothing while the store fails.

@@ -51,8 +51,10 @@ internal sealed class ArchiveOperator(SpaceRun run, SeededRandom random) : IWorl
         : _load?.Current is { } waiting ? (Symptom.Unanswered, $"{waiting} waits")
         : null;
 
-    public NodeOptions Configure(NodeOptions options) =>
-        options with { Archive = new ArchiveSettings { Address = "archive", MaxHeldLogBytes = _maxHeldLogBytes } };
+    public NodeOptions Configure(NodeOptions options) => options with
+    {
+        Archive = new ArchiveSettings { Address = "archive", MaxHeldLogBytes = _maxHeldLogBytes, TrimmedLogShownFor = TimeSpan.FromSeconds(3) },
+    };
 
     public void Start()
     {
