@@ -112,6 +112,24 @@ public sealed class ArchiveUpkeepTests : WrittenArchive
         Assert.Contains(reason, Assert.Single((await CheckAsync()).Damage.Findings), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_check_holds_the_first_point_after_a_base_to_that_base()
+    {
+        await WriteWithStrangerAsync(ArchiveNames.Point(4), forkedAt: 25);
+
+        Assert.Contains($"'{ArchiveNames.Point(4)}' does not continue", Assert.Single((await CheckAsync()).Damage.Findings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_parts_of_a_lost_point_are_no_unfinished_upload()
+    {
+        await WriteUsualAsync();
+        await Objects.TryCreateAsync(ArchiveNames.Part(ArchiveNames.PartFolder(4, 1), 0), "part"u8);
+        Damage(ArchiveNames.Point(4), "delete");
+
+        Assert.Empty(await new UnfinishedUploads(Objects).FindAsync(from: 0));
+    }
+
     private ArchivePruner PrunerOf(int retentionSeconds) =>
         new(Objects, new ArchivePolicy(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(retentionSeconds)), _clock);
 

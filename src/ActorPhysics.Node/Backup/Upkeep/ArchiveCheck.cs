@@ -12,6 +12,7 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
 
     // Differential bases share their full one.
     private readonly Dictionary<BaseName, string?> _damageOfBases = [];
+    private readonly Dictionary<BaseName, ulong> _pointsBeforeBases = [];
 
     /// <param name="rest">Null to read without pauses.</param>
     public static async Task<ArchiveCheck> OpenAsync(ArchiveObjects archive, Func<Task>? rest = null) =>
@@ -51,6 +52,7 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
         {
             Protos.ArchivedBytes file = await archive.ReadBaseAsync(name).ConfigureAwait(false);
             RequireOwn(file.Link?.Owner, name.ToString());
+            _pointsBeforeBases[name] = file.Link?.Previous ?? 0;
             await ReadPartsAsync(file).ConfigureAwait(false);
             damage = BaseName.Parse(file.FullBase) is { } full ? await FindDamageAsync(full).ConfigureAwait(false) : null;
         }
@@ -67,7 +69,7 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
     private async Task<Protos.DamagedPoint?> FindDamagedPointAsync(BaseName start, ulong last)
     {
         Queue<Task<RestorePoint>> reads = [];
-        RestorePoint? previous = null;
+        ulong previous = _pointsBeforeBases.GetValueOrDefault(start);
         LogTime whole = start.TakenAt;
         for (ulong number = start.After + 1; number <= last; number++)
         {
@@ -84,7 +86,7 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
             {
                 RestorePoint point = await reads.Dequeue().ConfigureAwait(false);
                 await CheckAsync(point, previous).ConfigureAwait(false);
-                previous = point;
+                previous = point.Id;
                 whole = point.Continues(start) ? LogTime.Max(whole, point.Time) : whole;
             }
             catch (InvalidDataException fault)
@@ -96,10 +98,10 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
         return null;
     }
 
-    private Task CheckAsync(RestorePoint point, RestorePoint? previous)
+    private Task CheckAsync(RestorePoint point, ulong previous)
     {
         RequireOwn(ArchiveOwners.Of(point.Manifest), ArchiveNames.Point(point.Number));
-        return ArchiveOwners.Differ(point.Previous, previous?.Id ?? 0)
+        return ArchiveOwners.Differ(point.Previous, previous)
             ? throw PointChain.Forked(ArchiveNames.Point(point.Number), ArchiveNames.Point(point.Number - 1))
             : ReadPartsAsync(point.Logs);
     }

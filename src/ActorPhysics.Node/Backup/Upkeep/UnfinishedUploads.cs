@@ -33,8 +33,9 @@ internal sealed class UnfinishedUploads(ArchiveObjects archive)
                 {
                     _finished.Add(folder.Key);
                 }
-                else
+                else if (point is not null || !await archive.HasPointAsync(number + 1).ConfigureAwait(false))
                 {
+                    // Otherwise the point is lost, and its parts are needed once it is put back.
                     found.Add(new UnfinishedUpload(folder.Key, number, [.. folder]));
                 }
             }
