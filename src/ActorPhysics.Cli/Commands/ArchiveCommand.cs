@@ -58,7 +58,9 @@ internal static class ArchiveCommand
             if (parsed.GetValue(takeOver))
             {
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
-                await TakeOverAsync(client, store, cancellation);
+
+                // The nodes may lack the operator's first key.
+                await TakeOverAsync(client, store, archive.Keys.EncryptingWith(tail.BaseKey), cancellation);
                 tail = await ArchiveTail.ReadAsync(archive);
             }
 
@@ -89,10 +91,10 @@ internal static class ArchiveCommand
         return await check.RunAsync(new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
     }
 
-    private static async Task TakeOverAsync(ActorPhysicsClient client, IArchiveStore store, CancellationToken cancellation)
+    private static async Task TakeOverAsync(ActorPhysicsClient client, IArchiveStore store, BackupKeys keys, CancellationToken cancellation)
     {
         var usual = new ArchiveSettings();
-        var policy = new ArchivePolicy(usual.Interval, usual.BaseInterval, usual.Retention) { Keys = BackupKeys.Load() };
+        var policy = new ArchivePolicy(usual.Interval, usual.BaseInterval, usual.Retention) { Keys = keys };
         var archiver = new Archiver(client, store, policy, new() { Name = $"after a take-over from {Environment.MachineName}" }, cancellation);
         await Console.Error.WriteLineAsync(await archiver.TakeOverAsync()
             ? "The cluster has taken the archive over. It is backed up once it has stored a new base, which 'actorphysics health' shows."

@@ -56,7 +56,12 @@ public sealed class CopiedClusterTests : IDisposable
         await original.AddAsync("w0", 1);
         await UntilHealthSaysAsync(original, Refused);
 
-        await original.SucceedsAsync("archive", Archive, "--take-over");
+        // The operator has a key, and the nodes have none.
+        CliResult takeOver = await CommandLine.ShellAsync(_folder.FullName, $"""
+            export ACTORPHYSICS_BACKUP_KEY_FILE='{new BackupKeyFiles(_folder.FullName).FileOf("own")}'
+            ap archive archive --take-over --nodes {original.AddressOf(1)}
+            """);
+        Assert.True(takeOver.ExitCode == 0, takeOver.ToString());
         await original.UntilArchivedAsync();
         await UntilHealthSaysAsync(copy, Refused);
         Assert.Equal((901, 2), (await ArchivedCluster.CentsAtAsync(Archive, ofCopy), await ArchivedCluster.CentsAtAsync(Archive)));

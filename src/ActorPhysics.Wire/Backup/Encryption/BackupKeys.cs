@@ -12,12 +12,13 @@ internal sealed class BackupKeys
     {
         _file = file;
         _keys = keys;
+        Current = keys.FirstOrDefault();
     }
 
     public static BackupKeys None { get; } = new(file: null, []);
 
     /// <summary>Null if backups are not encrypted.</summary>
-    public BackupKey? Current => _keys.FirstOrDefault();
+    public BackupKey? Current { get; private init; }
 
     /// <param name="file">Null for the one that the environment names, if it does.</param>
     /// <exception cref="ArgumentException">The file is unreadable or malformed. The message repeats none of its content.</exception>
@@ -42,6 +43,9 @@ internal sealed class BackupKeys
 
         return keys.Count > 0 ? new BackupKeys(file, keys) : throw new ArgumentException($"The backup's key file '{file}' has no key.");
     }
+
+    /// <summary>The same keys, of which this one encrypts. None does if there is no such key.</summary>
+    public BackupKeys EncryptingWith(ulong fingerprint) => new(_file, _keys) { Current = _keys.Find(key => key.Fingerprint == fingerprint) };
 
     /// <param name="subject">What needs the key, as the start of a sentence.</param>
     /// <exception cref="MissingKeyException">There is no such key.</exception>
