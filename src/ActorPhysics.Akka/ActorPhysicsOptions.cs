@@ -38,6 +38,9 @@ public sealed class ActorPhysicsOptions
     /// <summary>With <see cref="RestoreTo"/>: whether timers, calls and effects wait for <c>actorphysics outbox resume --all</c>.</summary>
     public bool? RestoreHeld { get; set; }
 
+    /// <summary>With <see cref="RestoreTo"/>: whether entities that were erased after that time come back too.</summary>
+    public bool? RestoreErased { get; set; }
+
     /// <summary>This node's number, from 1. It belongs to the node's database and is never given to another node. Required in a cluster of several.</summary>
     public long? NodeId { get; set; }
 

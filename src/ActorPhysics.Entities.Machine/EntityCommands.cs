@@ -23,9 +23,15 @@ internal static class EntityCommands
             {
                 return Verdict.Conflict;
             }
+
+            if (commit.Outcomes[i].PutBack is { IsStaged: true } back && back.Token != PutBacksFeature.TokenOf(tables, entity))
+            {
+                return Verdict.Conflict;
+            }
         }
 
-        return CheckVersion(row, commit);
+        bool wasErased = commit.HasExpectedErasure && commit.ExpectedErasure != Tombstones.ClockOf(tables, entity);
+        return wasErased ? Verdict.Conflict : CheckVersion(row, commit);
     }
 
     /// <returns><see cref="Verdict.Unspecified"/> if a patch does not fit its state, or the patches give too much.</returns>
@@ -134,7 +140,7 @@ internal static class EntityCommands
             : null;
         if (outcome.Erases)
         {
-            ErasuresFeature.Begin(write);
+            ErasuresFeature.Begin(write, outcome.CancelsCalls);
         }
 
         if (outcome is { Origin: { } origin, Reply: { } reply })
@@ -150,6 +156,11 @@ internal static class EntityCommands
         foreach (Feature feature in outcome.Deleted ? Feature.All : [])
         {
             feature.OnDelete(write);
+        }
+
+        foreach (Feature feature in outcome.PutBack is null ? [] : Feature.All)
+        {
+            feature.OnPutBack(write, outcome.PutBack!);
         }
 
         foreach (Feature feature in Feature.All)

@@ -16,7 +16,7 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
 internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = null)
     : ICopyingMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
-        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware, IPrefetchable
+        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware, IPrefetchable, IErasingMachine
 {
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
     private EntityTables? _tables;
@@ -25,7 +25,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     private LogTime _timeOfQuery;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.TimerJobVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.TombstoneVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 
@@ -37,6 +37,13 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     /// <inheritdoc cref="Lanes.Revision"/>
     public long OwedRevision => _formerRevisions + (_tables?.Lanes.Revision ?? 0);
+
+    public ErasureStatus Erasures => new(Tables.Clock, Tables.Catalog.LastErasure, new LogTime(Tables.Catalog.RemovedAt))
+    {
+        Pending = Tables.Queues.Rows.Sum(queue => queue.OfErased) + (Tables.Erasures.IsEmpty ? 0 : 1),
+        IsMoving = !Transit.IsIdle,
+        Revision = (Transit.Revision, Tables.Removals),
+    };
 
     public LogTime NextDue
     {
@@ -76,6 +83,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         {
             { Commit: { } commit } => EntityCommands.Commit(Tables, context, request.Key, commit),
             { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
+            { EraseResult: { } link } => TransactionResults.Erase(Tables, context, request.Key, link),
+            { PutBackPage: { } page } => PutBacksFeature.Apply(Tables, context, request.Key.Span, page),
             _ => OutboxWorkFeature.Answer(Tables, context, request.Key, request.Answer),
         };
         return verdict == Verdict.Unspecified ? Refused(result) : Done(verdict, result);
@@ -138,6 +147,10 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         }
     }
 
+    public bool IsRemoving(ulong clock) => Array.Exists(Feature.All, feature => feature.IsRemoving(Tables, clock));
+
+    public void EraseAgain(ReplicatedState shard, ReadOnlySpan<byte> erasures) => LaterErasures.Repeat(shard, Tables, erasures);
+
     public IStoredQueues? QueuesAt(int machineVersion) =>
         machineVersion >= EntityRequests.SchedulerVersion ? _queues ??= new StoredQueues(this) : null;
 
@@ -162,8 +175,9 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     /// <summary>Under a quota, entities can still shrink, expire and be deleted, and a backlog is worked off.</summary>
     public bool MayGrow(ReadOnlySpan<byte> command) =>
-        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
-        && commit.Outcomes.Any(outcome => Backpressure.MayGrow(outcome, Tables.RowOf(request.Key.Span).State.Length));
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request)
+        && (request.PutBackPage?.Items is not null
+            || request.Commit?.Outcomes.Any(outcome => Backpressure.MayGrow(outcome, Tables.RowOf(request.Key.Span).State.Length)) == true);
 
     public IReplicatedStateMachine Fork() => Fork(out _);
 

@@ -20,6 +20,7 @@ internal static class EntityQueries
     public static IMessage Answer(EntityTables tables, EntityRequest request) => request.OperationCase switch
     {
         Operation.Load => WithoutCallers(tables.RowOf(request.Key.Span), key: []),
+        Operation.TimersFrom => ExportedTimers.ReadPage(tables, request.Key, request.TimersFrom),
         Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
         Operation.Receipt => Receipts.Find(tables, request.Key.Span, request.Receipt.Span) ?? new Receipt(),
         Operation.Scan => Scan(tables, request.Scan),
@@ -38,6 +39,7 @@ internal static class EntityQueries
         ChangedAt = row.ChangedAt,
         Key = ByteString.CopyFrom(key),
         Collections = { row.Collections },
+        LastErasure = row.LastErasure,
     };
 
     public static ScanPage Scan(EntityTables tables, Scan scan)

@@ -260,6 +260,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         List<PendingCall> batch = [];
         EntityRow row;
         StoredState state;
+        EntityMarks marks;
         try
         {
             EntityTables tables = replica.Machine<EntityMachine>().Tables;
@@ -278,6 +279,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                     batch.Add(next);
                 }
             }
+
+            marks = EntityMarks.Read(tables, key.Span, batch);
         }
         catch (InvariantViolationException storeFailed)
         {
@@ -288,7 +291,10 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         if (batch.Count > 0)
         {
-            _running = new Batch(Runtime, this, Runtime.Types.Find(key.Span), row.Version, state, batch, replica.Engine.State.MachineVersion);
+            _running = new Batch(Runtime, this, Runtime.Types.Find(key.Span), row.Version, state, batch, replica.Engine.State.MachineVersion)
+            {
+                Marks = marks,
+            };
             _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
             Runtime.RunHandlers(_running.Start);
         }

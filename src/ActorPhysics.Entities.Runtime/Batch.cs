@@ -1,3 +1,4 @@
+using ActorPhysics.Client;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Queries;
@@ -51,7 +52,18 @@ internal sealed class Batch(
     /// <summary>Why the first call's unique values could not be checked; null if they could.</summary>
     public string? ClaimFailure { get; private set; }
 
-    public void Start() => _ = RunAsync();
+    public EntityMarks Marks { get; init; }
+
+    public void Start()
+    {
+        // An entity that does not exist has no version that an erasure would change.
+        if (Marks.AreRead && version == 0 && machineVersion >= EntityRequests.TombstoneVersion)
+        {
+            Commit.ExpectedErasure = Marks.Erasure?.Clock ?? 0;
+        }
+
+        _ = RunAsync();
+    }
 
     /// <summary>Gives up the running handler. Called on the loop.</summary>
     public void Abandon()
@@ -103,6 +115,8 @@ internal sealed class Batch(
             patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
             isFull = Results.Count == calls.Count || hasLeftThread || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
                 || time.GetElapsedTime(began) >= FullTime;
+            // The next call must see the tombstone, or the collections that come back.
+            isFull |= outcome is { Erases: true } or { PutBack: not null };
         }
 
         owner.Shard.OnBatchEnded(this);
@@ -122,14 +136,30 @@ internal sealed class Batch(
             RequireNotStuck(call);
             if (call.Call.Repair is not null)
             {
-                (Outcome repaired, State) = new StateRepair(runtime.Types, call.Call).ApplyTo(State, version);
-                return (repaired, null);
+                return (await RepairAsync(call.Call).ConfigureAwait(false), null);
+            }
+
+            bool isLate = LateMessages.IsOwn(call.Call, Marks.Erasure);
+            if (isLate && LateMessages.WithoutHandler(call.Call) is { } unhandled)
+            {
+                return (unhandled, null);
             }
 
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause };
+            StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =
-                await known.RunAsync(known.IdOf(owner.Key), State, call.Call.Message, services, now: now).ConfigureAwait(false);
+                await known.RunAsync(known.IdOf(owner.Key), seen, call.Call.Message, services, now: now).ConfigureAwait(false);
+            if (isLate)
+            {
+                outcome = LateMessages.OnlySendsOf(outcome);
+                after = State;
+            }
+            else if (Marks.Erasure is { } erasure && State.Bytes.IsEmpty)
+            {
+                LateMessages.RequireNoReturn(call.Call, erasure, outcome, nowMs);
+            }
+
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);
             outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
             outcome.FitTo(MachineVersion, State.Bytes);
@@ -140,6 +170,31 @@ internal sealed class Batch(
         {
             return (new Outcome { Reply = Outcomes.ReplyOf(fault) }, fault);
         }
+    }
+
+    private async ValueTask<Outcome> RepairAsync(EntityCall call)
+    {
+        (Outcome outcome, StoredState after) = new StateRepair(runtime.Types, call, Marks).ApplyTo(State, version);
+        if (call.Repair is { IsDryRun: false, WantsPlan: false })
+        {
+            State = after;
+            return outcome;
+        }
+
+        if (call.Repair.WantsPlan && outcome.HasState)
+        {
+            try
+            {
+                RepairPlan plan = await RepairPlans.MakeAsync(runtime, this, outcome, withCommit: !call.Repair.IsDryRun).ConfigureAwait(false);
+                return new Outcome { Reply = new CallReply { Json = plan.ToByteString() } };
+            }
+            catch (RequestException fault)
+            {
+                ClaimFailure = $"a unique index could not be read: {fault.Message}";
+            }
+        }
+
+        return new Outcome { Reply = outcome.Reply };
     }
 
     private async Task<RefusedException?> ClaimAsync(EntityType known, GainedValue[] gained)

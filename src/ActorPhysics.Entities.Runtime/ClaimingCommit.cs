@@ -2,12 +2,9 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Queries;
-using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Protocol.Transactions;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
-using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
@@ -20,16 +17,8 @@ internal static class ClaimingCommit
     public static async Task RunAsync(EntityShard shard, EntityRequest request, UniqueClaim[] claims, Action<PeerAnswer> answer)
     {
         EntityCaller caller = shard.Runtime.Caller;
-        List<TransactionStep> steps = [StepOf(request.Key, request.Commit)];
-        foreach (UniqueClaim claim in claims.DistinctBy(each => each.Lock))
-        {
-            var change =
-                new Commit { ExpectedVersion = claim.LockVersion, Version = shard.Runtime.NewVersion(), Outcomes = { UniqueValues.ChangeOfLock() } };
-            steps.Add(StepOf(claim.Lock, change));
-        }
-
-        IEnumerable<ByteString> anchors = claims.Select(claim => claim.TimeAnchor).Where(key => !key.IsEmpty).Distinct();
-        steps.AddRange(anchors.Select(key => EntityCopy.ExpectVersion(key, version: 0)));
+        List<TransactionStep> steps =
+            [UniqueValues.StepOf(request.Key, request.Commit), .. UniqueValues.StepsOfLocks(claims, shard.Runtime.NewVersion)];
         try
         {
             TransactionOutcome outcome = await caller.Transactions.ExecuteAsync(steps, Timeout, CancellationToken.None).ConfigureAwait(false);
@@ -40,9 +29,6 @@ internal static class ClaimingCommit
             shard.Post(() => answer(PeerAnswer.Failed(ResponseOutcome.Unknown, fault.Message)));
         }
     }
-
-    private static TransactionStep StepOf(ByteString key, Commit commit) =>
-        TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
 
     private static PeerAnswer AnswerOf(Verdict verdict) => new(ResponseOutcome.Ok, new[] { (byte)verdict }, "");
 

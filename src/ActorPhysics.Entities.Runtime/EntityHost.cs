@@ -1,10 +1,13 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
+using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -77,6 +80,8 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
 
     void IEntityHost.AnnounceStorage(NodeCore node) =>
         _storage?.Announce(node, services?.GetService<ILoggerFactory>()?.CreateLogger("ActorPhysics.Entities.Storage") ?? node.Logger);
+
+    ByteString IEntityHost.ReadErasures(BackupSections backup, ulong after) => LaterErasures.Read(backup, after);
 
     private void Check(NodeOptions options, SpaceSetting? declared, IReadOnlyList<EntityType> types)
     {

@@ -1,5 +1,8 @@
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -9,10 +12,8 @@ namespace ActorPhysics.Entities.Runtime;
 /// Turns an operator's put or delete into an outcome, in place of a handler. It never decodes the present state, which may be unreadable.
 /// The outcome is committed like any other, so indexes, unique values and watches follow.
 /// </summary>
-internal sealed class StateRepair(EntityTypes types, EntityCall call)
+internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks)
 {
-    private static readonly ByteString Unchanged = ByteString.CopyFromUtf8("false");
-
     private Repair Repair => call.Repair;
 
     /// <param name="version">Of <paramref name="before"/>.</param>
@@ -26,16 +27,56 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
             : throw UnknownType();
 
         // Whatever the version, so that an import can be run again. A deleted entity may still have events to erase.
-        if (after == before.Bytes && !Repair.Erases)
+        bool isSame = after == before.Bytes && (Repair.PutBack is null || Repair.SameAtVersion == version);
+        if (isSame && !Repair.Erases)
         {
-            return (new Outcome { Reply = new CallReply { Json = Unchanged } }, before);
+            return (new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }, before);
+        }
+
+        if (!after.IsEmpty)
+        {
+            RequireNotErased(version);
         }
 
         RequireVersion(version);
-        var reply = new CallReply { Json = after == before.Bytes ? Unchanged : Names.RepairChanged };
-        return Repair.IsDryRun ? (new Outcome { Reply = reply }, before)
-            : after.IsEmpty ? (new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases }, new StoredState(after))
-            : (new Outcome { Reply = reply, State = after }, new StoredState(after, Items: before.Items));
+        var reply = new CallReply { Json = isSame ? Names.RepairUnchanged : Names.RepairChanged };
+        if (after.IsEmpty)
+        {
+            return (new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases }, new StoredState(after));
+        }
+
+        return Repair.PutBack is null
+            ? (new Outcome { Reply = reply, State = after }, new StoredState(after, Items: before.Items))
+            : (PutBackOf(reply, after), new StoredState(after));
+    }
+
+    private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
+
+    private Outcome PutBackOf(CallReply reply, ByteString state)
+    {
+        if (Repair.PutBack.IsStaged && Repair.PutBack.Token != marks.PutBackToken)
+        {
+            throw new RefusedException(Names.PutBackOvertaken);
+        }
+
+        string json = Repair.AsOf == 0 ? "{}" : $$"""{"asOf":"{{TextOf(Repair.AsOf)}}"}""";
+        var mark = new Message { Name = EntityRequests.PutBackEvent, Json = ByteString.CopyFromUtf8(json) };
+        return new Outcome { Reply = reply, State = state, PutBack = Repair.PutBack, Events = { mark } };
+    }
+
+    /// <summary>An entity that has begun again after its erasure can be repaired like any other.</summary>
+    private void RequireNotErased(ulong version)
+    {
+        if (marks.Erasure is not { } erasure || Repair.RestoresErased || Repair.AfterErasure >= erasure.Clock)
+        {
+            return;
+        }
+
+        bool isOfNewEntity = version != 0 && (!Repair.HasForm || Repair.Version == version);
+        if (!isOfNewEntity)
+        {
+            throw new RefusedException($"It was erased at {TextOf(erasure.Time)}. To bring it back all the same, pass --with-erased.");
+        }
     }
 
     private EntityException UnknownType() => types.Unknown($"'{call.Key.ToStringUtf8()}'");

@@ -58,6 +58,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
             type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = Flow });
         (Outcome outcome, StoredState after) = await (
             Runtime.Caller.Meter?.MeasureAsync(Key, Trial.Message, Runtime.Caller.Clock, RunHandlerAsync) ?? RunHandlerAsync()).ConfigureAwait(false);
+        outcome.FitSendsTo(machineVersion);
         var result = new TrialResult
         {
             Outcome = outcome,

@@ -43,9 +43,13 @@ public static class EntityActions
     /// As <c>Delete</c>, and also removes the entity's events, past states and stored replies. A repeated request still takes effect only once.
     /// See docs/entities-erasure.md.
     /// </summary>
-    public static void Erase(this Entity entity)
+    public static void Erase(this Entity entity) => entity.Erase(cancelCalls: false);
+
+    /// <inheritdoc cref="Erase(Entity)"/>
+    /// <param name="cancelCalls">Whether the pending calls of earlier handlers get no further attempt. Otherwise they are still made.</param>
+    public static void Erase(this Entity entity, bool cancelCalls)
     {
         ArgumentNullException.ThrowIfNull(entity);
-        entity.Context.Erase();
+        entity.Context.Erase(cancelCalls);
     }
 }

@@ -15,15 +15,24 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
 
     // Every native call holds it for reading, so that none runs on a closed database. Finalizers use it too, so it is never disposed.
     private readonly ReaderWriterLockSlim _gate = new(LockRecursionPolicy.SupportsRecursion);
-    private readonly ConcurrentDictionary<nint, bool> _snapshots = [];
+
+    // Each with a number, since a handle may be used again.
+    private readonly ConcurrentDictionary<nint, long> _snapshots = [];
+    private long _lastSnapshot;
     private nint _database = database;
 
     public IDisposable Pin()
     {
         using var use = new Use(this, null);
         nint snapshot = Native.CreateSnapshot(_database);
-        _snapshots[snapshot] = true;
+        _snapshots[snapshot] = Interlocked.Increment(ref _lastSnapshot);
         return new Snapshot(this, snapshot);
+    }
+
+    public Func<bool> WatchPins()
+    {
+        long last = Interlocked.Read(ref _lastSnapshot);
+        return () => _snapshots.Values.Any(number => number <= last);
     }
 
     public byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key)

@@ -24,13 +24,15 @@ internal sealed class RocksDbEngine : IStoreEngine
     // which happens at each checkpoint. A failed write is never resumed.
     // The negative level is LZ4's acceleration, which saves much of a compaction's CPU time for a few percent of the disk.
     // The filter of a write buffer lets a read skip it, which matters while a burst of writes has left it full.
+    // A manifest has the first and last key of every file that it has known, and keys can be erased data. So each change begins a new one.
     private const string Tuning =
         "compression_per_level=kNoCompression:kLZ4Compression;level0_file_num_compaction_trigger=8;max_bytes_for_level_base=384M;"
         + "compression_opts={level=-4};bottommost_file_compaction_delay=3600;"
         + "write_buffer_size=64M;max_write_buffer_number=3;target_file_size_base=32M;"
         + "memtable_whole_key_filtering=true;"
         + "level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=64;max_open_files=256;table_cache_numshardbits=2;"
-        + "max_file_opening_threads=1;skip_stats_update_on_db_open=true;max_manifest_file_size=1M;allow_fallocate=false;use_fsync=true;"
+        + "max_file_opening_threads=1;skip_stats_update_on_db_open=true;allow_fallocate=false;use_fsync=true;"
+        + "max_manifest_file_size=1;max_manifest_space_amp_pct=0;"
         + "max_bgerror_resume_count=0;avoid_flush_during_shutdown=true;avoid_unnecessary_blocking_io=true;"
         + "info_log_level=WARN_LEVEL;max_log_file_size=1M;keep_log_file_num=2;stats_dump_period_sec=0;stats_persist_period_sec=0";
 

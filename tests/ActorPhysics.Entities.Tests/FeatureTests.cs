@@ -1,14 +1,15 @@
-using System.Buffers;
 using System.Text;
 using System.Text.RegularExpressions;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -39,6 +40,9 @@ public sealed partial class FeatureTests
 
     public FeatureTests()
     {
+        // The person has had a former life, and was put back once.
+        Commit(Person, new Outcome { Deleted = true, Erases = true });
+        Commit(Person, new Outcome { State = Bytes("{}"), PutBack = new PutBack() });
         GiveDeadLetter(Neighbour);
         GiveDeadLetter(Person);
         Fill(Neighbour);
@@ -72,16 +76,42 @@ public sealed partial class FeatureTests
         {
             string[] rows = RowsOf(_shard.Machine, table.Id);
             Remains found = rows is [] ? Remains.Nothing : SecretsIn(rows).Count == 0 ? Remains.RowsWithoutData : Remains.Data;
-            Assert.Equal((table.Id, erases ? table.AfterErasure : table.AfterDeletion), (table.Id, found));
+            Remains declared = erases ? table.AfterErasure : table.AfterDeletion;
+            Assert.Equal((table.Id, declared == Remains.DataUntilDelivered ? Remains.Data : declared), (table.Id, found));
         });
+    }
+
+    [Fact]
+    public void No_table_has_an_erased_entity_once_its_work_has_failed_for_good()
+    {
+        Commit(Person, new Outcome { Deleted = true, Erases = true });
+        _shard.Wait(1);
+        while (_shard.Plan() is [_, ..] attempts)
+        {
+            attempts.ForEach(attempt => _shard.End(attempt, AttemptResult.Dead("secret-reason!")));
+        }
+
+        Assert.Empty(AllRowsOf(_shard.Machine).SelectMany(SecretsIn));
+        Assert.Equal(0, _shard.Machine.Erasures.Pending);
+        Assert.DoesNotContain(Tables, table => table.AfterErasure == Remains.Data);
     }
 
     [Fact]
     public void An_export_has_the_data_of_the_tables_that_say_so()
     {
-        var page = new ArrayBufferWriter<byte>();
-        _shard.Machine.Query(new EntityRequest { Scan = new Scan { Prefix = Bytes("t/"), Limit = 10 } }.ToByteArray(), page);
-        HashSet<string> exported = SecretsIn([Encoding.Latin1.GetString(page.WrittenSpan)]);
+        using var state = new MemoryStream();
+        using (ReplicatedStateCapture capture = _shard.State.Capture(default))
+        {
+            capture.WriteTo(state);
+        }
+
+        var manifest = new BackupManifest("", default, [new BackupGroup(_shard.State.Applied.Group, "", "", default, default)]);
+        List<byte> export = [];
+        BackupStates.Read(
+            new BackupSections("", manifest, _ => new MemoryStream(state.ToArray())),
+            Bytes(Person),
+            entity => export.AddRange([.. entity.Row.ToByteArray(), .. entity.Contents.ToByteArray()]));
+        HashSet<string> exported = SecretsIn([Encoding.Latin1.GetString([.. export])]);
 
         string[] declared = [.. Moving.Where(table => table.IsExported).SelectMany(table => RowsOf(_shard.Machine, table.Id))];
         Assert.Equal(SecretsIn(declared).Except([ReplyInRow]).Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
@@ -91,8 +121,10 @@ public sealed partial class FeatureTests
     public void Putting_a_state_back_replaces_the_data_of_the_tables_that_say_so()
     {
         Dictionary<EntityTable, HashSet<string>> before = Moving.ToDictionary(table => table.Id, SecretsOf);
+        var whole = new PutBack { ReplacesCollections = true, ReplacesTimers = true };
 
-        Commit(Person, new Outcome { State = Bytes("""{"name":"earlier"}""") });
+        Commit(Person, new Outcome { State = Bytes("""{"name":"earlier"}"""), PutBack = whole });
+        _shard.Wait(1);
 
         Assert.All(Moving, table => Assert.True(
             table.IsPutBack ? SecretsOf(table).IsSubsetOf([ReplyInRow]) : SecretsOf(table).IsSupersetOf(before[table.Id]), $"{table.Id}"));

@@ -6,8 +6,10 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Entities.Tests.Scheduling;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -57,6 +59,30 @@ public sealed class StepCostTests
         WithinBudget(() => _shard.Commit("t/many", new Outcome { Deleted = true, Erases = erases }));
         FinishJobs();
         Assert.Equal(Entities, _shard.Machine.Tables.Catalog.Rows[0].Timers);
+    }
+
+    [Fact]
+    public void The_many_calls_and_dead_letters_of_an_erased_entity_are_reached_in_steps()
+    {
+        _shard.Policy = _shard.Policy with { MostInFlight = 500 };
+        SendMany(new Send(TestShard.Call("mail")) { WantsAnswer = false, IsUnordered = true });
+        while (_shard.Plan() is [_, ..] attempts)
+        {
+            attempts.ForEach(attempt => _shard.End(attempt, AttemptResult.Dead("No such address.")));
+        }
+
+        SendMany(TestShard.Call("cards"));
+
+        WithinBudget(() => _shard.Commit("t/many", new Outcome { Deleted = true, Erases = true, CancelsCalls = true }));
+        Assert.Equal(0, _shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        Assert.True(_shard.Machine.IsRemoving(_shard.Machine.Erasures.Clock));
+        FinishJobs();
+
+        Assert.Equal((1, Entities), (_shard.Queue("cards").Pending, _shard.Machine.Erasures.Pending));
+        Assert.Equal(Entities, _shard.Machine.ReadDead().Count(dead => dead.Reason.Contains("is erased", StringComparison.Ordinal)));
+
+        void SendMany(Send send) =>
+            Enumerable.Repeat(send, Entities).Chunk(200).ToList().ForEach(some => _shard.Commit("t/many", TestShard.Sending(some)));
     }
 
     [Fact]

@@ -36,9 +36,11 @@ internal static class BackupState
     }
 
     /// <summary>What follows a point's entries in a section, to have the replay compare its digest with that point's.</summary>
-    public static byte[] CheckOf(BackupGroup group, ulong point)
+    public static byte[] CheckOf(BackupGroup group, ulong point) =>
+        Frame(new ArchivedLog { Check = new() { Index = group.Index.Value, Digest = group.Digest, Point = point } });
+
+    public static byte[] Frame(ArchivedLog log)
     {
-        var log = new ArchivedLog { Check = new() { Index = group.Index.Value, Digest = group.Digest, Point = point } };
         byte[] framed = new byte[sizeof(int) + log.CalculateSize()];
         BinaryPrimitives.WriteInt32LittleEndian(framed, framed.Length - sizeof(int));
         log.WriteTo(framed.AsSpan(sizeof(int)));
@@ -120,6 +122,11 @@ internal static class BackupState
             foreach (ArchivedLog.Types.Entry entry in log.Entries.Where(entry => entry.Index > state.Applied.Index.Value))
             {
                 Apply(state, entry, results, check);
+            }
+
+            if (!log.LaterErasures.IsEmpty)
+            {
+                (state.Machine as IErasingMachine)?.EraseAgain(state, log.LaterErasures.Span);
             }
 
             if (log.Check is { } due && state.Definition.IsBuiltIn && due.Index == state.Applied.Index.Value && due.Digest != state.Digest.Value)

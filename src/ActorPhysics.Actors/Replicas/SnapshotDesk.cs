@@ -68,6 +68,10 @@ internal sealed class SnapshotDesk(
 
     public void Discard(DiscardSnapshots order) => worker.Start(new DiscardJob(this), loop);
 
+    /// <summary>Whether a snapshot up to this index is stored, complete or not. Call it in a job of the worker.</summary>
+    public bool HasAnyThrough(LogIndex index) =>
+        store.List(stream.Group, stream.Replica).Concat(store.ListUnfinished(stream.Group, stream.Replica)).Any(name => name.Position.Index <= index);
+
     /// <summary>Closes the files of transfers under way, once the earlier jobs have run.</summary>
     public void Close() => worker.Start(new BlockingJob(CloseFiles, static _ => { }), loop);
 

@@ -26,6 +26,9 @@ public interface IEmbeddedDatabase : IDisposable
     /// <summary>Pins the present contents for reading, until the result is disposed or collected.</summary>
     IDisposable Pin();
 
+    /// <summary>The result says whether any of the present pins still keeps old values in the files.</summary>
+    Func<bool> WatchPins();
+
     /// <param name="pin">From <see cref="Pin"/>; null for the present contents.</param>
     byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key);
 

@@ -105,7 +105,7 @@ internal sealed class NodeStore(string folder, long memoryBytes, StorePorts port
     {
         lock (_gate)
         {
-            return _lastRewrite = _lastRewrite.ContinueWith(_ => database.Rewrite(), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
+            return _lastRewrite = Ports.RunAfter(_lastRewrite, database.Rewrite);
         }
     }
 

@@ -72,6 +72,9 @@ internal sealed class StateDatabase : IDisposable
     /// <summary>The size of the last checkpoint's table files.</summary>
     public long FileBytes => _measured.Values.Sum(file => file.LengthBytes);
 
+    /// <summary>The names of the last checkpoint's table files.</summary>
+    public IReadOnlyCollection<string> TableFiles => _measured.Keys;
+
     private StoreFiles Files => _node.Files;
 
     private IEmbeddedDatabase Sound => _fault is { } fault ? throw fault : _database;
@@ -81,6 +84,9 @@ internal sealed class StateDatabase : IDisposable
 
     /// <summary>Drops deleted and replaced values from the files, except those that a fork still reads. Earlier checkpoints keep their files.</summary>
     public Task RewriteAsync() => _node.RewriteAsync(_database);
+
+    /// <inheritdoc cref="IEmbeddedDatabase.WatchPins"/>
+    public Func<bool> WatchForks() => _database.WatchPins();
 
     /// <summary>Fixes the contents of the next checkpoint. Later changes wait in memory until its files exist.</summary>
     public PendingCheckpoint BeginCheckpoint()

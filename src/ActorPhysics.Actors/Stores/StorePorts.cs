@@ -20,6 +20,10 @@ internal sealed record StorePorts
     public Action<IDisposable> DisposeLater { get; init; } =
         static closed => ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), closed, preferLocal: false);
 
+    /// <summary>Runs work that can take minutes, once a task has ended.</summary>
+    public Func<Task, Action, Task> RunAfter { get; init; } =
+        static (earlier, work) => earlier.ContinueWith(_ => work(), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
+
     /// <summary>Times the reads; null if nothing does.</summary>
     public DiskWaits? Waits { get; init; } = DiskWaits.OfProcess;
 

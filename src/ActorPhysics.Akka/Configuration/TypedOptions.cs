@@ -35,6 +35,7 @@ internal static class TypedOptions
             ("cluster.restore-from", Text(restore?.Folder)),
             ("cluster.restore-to", Text(options.RestoreTo is "" ? null : options.RestoreTo)),
             ("cluster.restore-held", Switch(options.RestoreHeld)),
+            ("cluster.restore-erased", Switch(options.RestoreErased)),
             ("archive.address", Text(options.Archive is "" ? null : options.Archive)),
             ("archive.retention", options.ArchiveRetentionDays is { } days ? $"{days} d" : null),
             ("cluster.needs-all-founders", Switch(options.NeedsAllFounders)),

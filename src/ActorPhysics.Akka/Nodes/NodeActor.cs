@@ -313,6 +313,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
             DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
             StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,
+            ScrubJournal = _settings.Wal is { } wal ? wal.Log.BeginScrub : null,
             ClusterSplit = _findings.ClusterSplit,
             HostProblem = _findings.Problem,
             OnFailure = _setup.OnFailure,

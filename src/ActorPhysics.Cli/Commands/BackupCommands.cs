@@ -22,11 +22,12 @@ internal static class BackupCommands
         var skipped = new Option<string[]>("--skip-space") { Description = "Leave this space out. Can be repeated." };
         var from = new Option<string?>("--from") { Description = "Make the file from this archive of continuous backup, and not from the cluster." };
         Option<string?> at = BackupInput.TimeOption();
+        Option<bool> erased = BackupInput.ErasedOption();
         var access = new ClusterAccess();
         Option<bool> json = JsonText.Option();
         var command = new Command("backup", "Save all groups of a running cluster as they are at one instant. Example: actorphysics backup monday.backup")
         {
-            file, only, skipped, complete, from, at, json,
+            file, only, skipped, complete, from, at, erased, json,
         };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
@@ -42,7 +43,7 @@ internal static class BackupCommands
             {
                 if (parsed.GetValue(from) is { } archive)
                 {
-                    using var input = new BackupInput(archive, parsed.GetValue(at), cancellation);
+                    using var input = new BackupInput(archive, parsed.GetValue(at), cancellation) { WithErased = parsed.GetValue(erased) };
                     return input.Export(output).Manifest.Summary;
                 }
 
@@ -69,6 +70,7 @@ internal static class BackupCommands
     {
         var file = new Argument<string>("file") { Description = "A file that 'backup' wrote, or the address of an archive." };
         Option<string?> at = BackupInput.TimeOption("--to");
+        Option<bool> erased = BackupInput.ErasedOption();
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
         var hold = new Option<bool>("--hold") { Description = "Start with timers, calls and effects paused, until 'outbox resume --all'." };
@@ -76,7 +78,7 @@ internal static class BackupCommands
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
         {
-            file, at, data, majority, hold, verify, json,
+            file, at, erased, data, majority, hold, verify, json,
         };
         command.SetAction((parsed, cancellation) =>
         {
@@ -87,7 +89,7 @@ internal static class BackupCommands
                 ({ Length: > 0 } given, false) => given,
                 _ => throw new ArgumentException("give either --data with a folder, or --verify"),
             };
-            using var backup = new BackupInput(parsed.GetValue(file)!, parsed.GetValue(at), cancellation);
+            using var backup = new BackupInput(parsed.GetValue(file)!, parsed.GetValue(at), cancellation) { WithErased = parsed.GetValue(erased) };
             if (folder is null)
             {
                 return Task.FromResult(Verify(backup, parsed.GetValue(json)));

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Backup;
 
@@ -11,6 +12,9 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
     private IArchiveStore? _store;
     private GroupSpool? _spool;
 
+    /// <summary>Whether an archive also gives the entities that were erased after that time.</summary>
+    public bool WithErased { get; init; }
+
     /// <summary>The first use checks the whole backup.</summary>
     public BackupSections Sections => field ??= ArchiveReader.IsArchive(address) ? OpenArchive()
         : time is null ? OpenFile()
@@ -22,6 +26,9 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
     {
         Description = $"With an archive: the time with its zone, such as 2027-01-31T14:05:00Z. The default is '{ArchiveTime.Latest}'.",
     };
+
+    public static Option<bool> ErasedOption() =>
+        new("--with-erased") { Description = "With an archive: also take the entities that were erased after that time." };
 
     /// <summary>Writes the archive's state as a backup file.</summary>
     public RestoreChoice Export(Stream output)
@@ -68,6 +75,7 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
         var archive = new ArchiveObjects(_store, cancellation) { Keys = BackupKeys.Load(), ReadRetries = ArchiveObjects.PatientRetries };
         var reader = new ArchiveReader(archive);
         RestoreChoice choice = reader.Find(asked);
+        choice = WithErased ? choice : new ErasureSearch(archive, BackupStates.ReadErasures, () => GroupSpool.In(folder: null)).AddTo(choice);
         Console.Error.WriteLine($"reading the restore point of {ArchiveTime.Text(choice.Manifest.TakenAt)}");
         foreach (string warning in choice.Warnings)
         {

@@ -27,6 +27,7 @@ internal static class EntitiesCommand
             new EntityRepairCommands(access).Put(),
             new EntityRepairCommands(access).Delete(),
             new EntityRepairCommands(access).Import(),
+            ScrubCommand.Create(access),
             ConsumerCommands.List(access),
             ConsumerCommands.Skip(access),
         };
@@ -65,7 +66,7 @@ internal static class EntitiesCommand
         var json = new Option<bool>("--json") { Description = "Print the line of an export, which has the version." };
         var past = new PastStates();
         const string Description = "Print an entity's state as JSON. Example: actorphysics entities get wallet anna";
-        var command = new Command("get", Description) { type, id, json, past.Backup, past.Time };
+        var command = new Command("get", Description) { type, id, json, past.Backup, past.Time, past.WithErased };
         command.SetAction(async (parsed, cancellation) =>
         {
             var key = ByteString.CopyFromUtf8($"{Names.Require(parsed.GetValue(type), "type")}/{Names.Require(parsed.GetValue(id), "id")}");
@@ -101,15 +102,14 @@ internal static class EntitiesCommand
         var prefix = new Option<string>("--prefix") { Description = "Only ids that begin with this." };
         var past = new PastStates();
         const string Description = "Print the states of a type as JSON Lines. Example: actorphysics entities export wallet --prefix acme/";
-        var command = new Command("export", Description) { type, prefix, past.Backup, past.Time };
+        var command = new Command("export", Description) { type, prefix, past.Backup, past.Time, past.WithErased };
         command.SetAction(async (parsed, cancellation) =>
         {
             var export = new EntityExport(EntityLine.PrefixOf(parsed.GetValue(type), parsed.GetValue(prefix)));
             using BackupInput? backup = past.Open(parsed, cancellation);
             if (backup is not null)
             {
-                export.ReadBackup(backup.Sections);
-                return export.Count > 0 ? ExitCodes.Done : ExitCodes.Failed;
+                return export.ReadBackup(backup.Sections) && export.Count > 0 ? ExitCodes.Done : ExitCodes.Failed;
             }
 
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);

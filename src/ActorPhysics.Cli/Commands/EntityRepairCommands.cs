@@ -18,6 +18,8 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Only check, and say what would change." };
     private readonly Option<bool> _erase = new("--erase") { Description = "Also remove its events and stored replies." };
 
+    private readonly Option<bool> _withErased = new("--with-erased") { Description = "Bring an entity back even if it has been erased." };
+
     private readonly Option<bool> _convert = new("--convert")
     {
         Description = "Run migration steps on a state, and store it even if a value comes out otherwise than given.",
@@ -28,7 +30,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         var state = new Argument<string>("state") { Description = "The whole state as JSON." };
         const string Description = "Set an entity's state. Without --if-version or --force, it must not exist yet. "
             + "Example: actorphysics entities put wallet anna '{\"cents\":500}'";
-        var command = new Command("put", Description) { _type, _id, state, _version, _force, _convert, _dryRun };
+        var command = new Command("put", Description) { _type, _id, state, _version, _force, _convert, _withErased, _dryRun };
         command.SetAction((parsed, cancellation) => RepairOneAsync(parsed, parsed.GetRequiredValue(state), cancellation));
         return command;
     }
@@ -44,8 +46,8 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
     public Command Import()
     {
         var file = new Argument<string>("file") { Description = "JSON Lines, as 'entities export' prints them; - reads the standard input." };
-        const string Description = "Set the states of many entities. Example: actorphysics entities import wallets.jsonl --dry-run";
-        var command = new Command("import", Description) { file, _force, _convert, _dryRun };
+        const string Description = "Set or put back many entities. Example: actorphysics entities import wallets.jsonl --dry-run";
+        var command = new Command("import", Description) { file, _force, _convert, _withErased, _dryRun };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using Stream lines = Open(parsed.GetRequiredValue(file));
@@ -81,7 +83,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
         try
         {
-            bool isChanged = await RepairerOf(parsed, client).RepairAsync(key, json, version, form: null, cancellation);
+            bool isChanged = await RepairerOf(parsed, client).RepairAsync(new EntityLine(key, version, json, Form: null), cancellation);
             if (!isChanged && state is null)
             {
                 bool hasErased = parsed.GetValue(_erase) && !parsed.GetValue(_dryRun);
@@ -101,6 +103,12 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
 
     private EntityRepairer RepairerOf(ParseResult parsed, ActorPhysicsClient client) => new(
         client,
-        new Repair { IsDryRun = parsed.GetValue(_dryRun), Erases = parsed.GetValue(_erase), Converts = parsed.GetValue(_convert) },
+        new Repair
+        {
+            IsDryRun = parsed.GetValue(_dryRun),
+            Erases = parsed.GetValue(_erase),
+            Converts = parsed.GetValue(_convert),
+            RestoresErased = parsed.GetValue(_withErased),
+        },
         ignoresVersions: parsed.GetValue(_force));
 }

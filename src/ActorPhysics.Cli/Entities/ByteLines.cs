@@ -3,6 +3,8 @@ namespace ActorPhysics.Cli.Entities;
 /// <summary>Splits a stream into lines without decoding them, so that a line which is not UTF-8 can be named.</summary>
 internal sealed class ByteLines(Stream input)
 {
+    public const int MaxLineBytes = 512 * 1024 * 1024;
+
     private byte[] _buffer = new byte[256 * 1024];
     private int _start;
     private int _end;
@@ -60,7 +62,7 @@ internal sealed class ByteLines(Stream input)
         return read > 0;
     }
 
-    private byte[] Enlarged() => _buffer.Length < 64 * 1024 * 1024
+    private byte[] Enlarged() => _buffer.Length < MaxLineBytes
         ? new byte[2 * _buffer.Length]
-        : throw new FormatException("a line has more than 64 MiB; the file must have one JSON object on each line");
+        : throw new FormatException($"a line has more than {MaxLineBytes >> 20} MiB; the file must have one JSON object on each line");
 }

@@ -13,43 +13,55 @@ internal sealed class EntityExport(ByteString prefix)
 {
     private const int LinesPerReport = 10_000;
 
-    private long _withCollections;
-
     public long Count { get; private set; }
 
     public async Task ReadClusterAsync(EntityCaller caller, CancellationToken cancellation)
     {
+        long withCollections = 0;
         for (ByteString? next = ByteString.Empty; next is not null;)
         {
             var scan = new Scan { Prefix = prefix, After = next, Limit = EntityRequests.MaxPageRows };
             var shards = new EntityScan(caller, caller.Client.Options.RequestTimeout);
             (List<EntityRow> rows, next) = await shards.ReadAsync(scan, ReadLevel.Strong, cancellation);
-            rows.ForEach(Print);
+            rows.ForEach(row => Print(EntityLine.Write(row)));
+            withCollections += rows.Count(row => row.Collections.Count > 0);
         }
 
-        Summarize();
+        string collections = withCollections > 0 ? $"; {withCollections} of them have maps or lists, which only an export from a backup has" : "";
+        await Console.Error.WriteLineAsync($"{Count} entities exported, without their timers{collections}");
     }
 
-    public void ReadBackup(BackupSections backup)
+    /// <summary>Returns false if an entity was too large for a line.</summary>
+    public bool ReadBackup(BackupSections backup)
     {
-        foreach (ByteString key in BackupStates.Read(backup, prefix, Print))
+        bool hasAll = true;
+        foreach (ByteString key in BackupStates.Read(backup, prefix, PrintWhole))
         {
             PastStates.WarnOfUnsettled(key);
         }
 
-        Summarize();
+        Console.Error.WriteLine($"{Count} entities exported");
+        return hasAll;
+
+        void PrintWhole(BackupEntity entity)
+        {
+            if (PastStates.LineOf(entity, backup) is { } line)
+            {
+                Print(line);
+            }
+            else
+            {
+                hasAll = false;
+            }
+        }
     }
 
-    private void Print(EntityRow row)
+    private void Print(string line)
     {
-        Console.WriteLine(EntityLine.Write(row));
-        _withCollections += row.Collections.Count > 0 ? 1 : 0;
+        Console.WriteLine(line);
         if (++Count % LinesPerReport == 0)
         {
             Console.Error.WriteLine($"{Count} entities so far");
         }
     }
-
-    private void Summarize() => Console.Error.WriteLine(
-        $"{Count} entities exported" + (_withCollections > 0 ? $"; {_withCollections} of them have maps or lists, which an export leaves out" : ""));
 }

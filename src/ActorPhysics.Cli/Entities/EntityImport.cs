@@ -5,11 +5,12 @@ using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
 
-/// <summary>Puts the entities of a JSON Lines file, each by itself. A bad line is named, and the others go on.</summary>
+/// <summary>Puts the entities of a JSON Lines file. A bad line is named, and the others go on.</summary>
 internal sealed class EntityImport(EntityRepairer repairer)
 {
     // Many lines share each log entry and each fsync. The application's calls queue behind them, so their bytes are bounded too.
@@ -25,6 +26,9 @@ internal sealed class EntityImport(EntityRepairer repairer)
 
     // Lines whose unique value another entity had. Another line may free it.
     private readonly ConcurrentDictionary<long, (EntityLine Line, string Refusal)> _blocked = [];
+
+    // Of the blocked lines, or in a dry run of all that take or give up a unique value.
+    private readonly ConcurrentQueue<PlannedLine> _plans = [];
     private long _blockedBytes;
     private int _bytesUnderWay;
     private long _changed;
@@ -44,8 +48,8 @@ internal sealed class EntityImport(EntityRepairer repairer)
             foreach ((long number, EntityLine line) in ReadLines(lines))
             {
                 cancellation.ThrowIfCancellationRequested();
-                _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.State.Length, lines.Position));
-                _bytesUnderWay += line.State.Length;
+                _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.Bytes, lines.Position));
+                _bytesUnderWay += line.Bytes;
                 while (_underWay.Count >= LinesAtOnce || _bytesUnderWay >= BytesAtOnce)
                 {
                     await AwaitOldestAsync(fileBytes);
@@ -57,8 +61,9 @@ internal sealed class EntityImport(EntityRepairer repairer)
                 await AwaitOldestAsync(fileBytes);
             }
 
-            await RetryBlockedAsync(cancellation);
-            return _bad == 0 && _blocked.IsEmpty;
+            await PlanBlockedAsync(cancellation);
+            await FollowPlansAsync(cancellation);
+            return _bad == 0;
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException && cancellation.IsCancellationRequested)
         {
@@ -100,24 +105,71 @@ internal sealed class EntityImport(EntityRepairer repairer)
         }
     }
 
-    /// <summary>Goes back and forth, so that a chain of lines that free each other's values takes one pass in either order.</summary>
-    private async Task RetryBlockedAsync(CancellationToken cancellation)
+    private async Task PlanBlockedAsync(CancellationToken cancellation)
     {
-        long changedBefore = 0;
-        for (bool isBackwards = false; _changed > changedBefore && !_blocked.IsEmpty; isBackwards = !isBackwards)
+        if (_blocked.IsEmpty)
         {
-            changedBefore = _changed;
-            _blockedBytes = 0;
-            await Console.Error.WriteLineAsync($"trying {_blocked.Count} lines again, whose unique values were taken");
-            foreach (long number in isBackwards ? _blocked.Keys.OrderDescending() : _blocked.Keys.Order())
+            return;
+        }
+
+        await Console.Error.WriteLineAsync($"trying {_blocked.Count} lines again, whose unique values were taken");
+        var atOnce = new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellation };
+        await Parallel.ForEachAsync(_blocked.Keys, atOnce, async (number, token) =>
+        {
+            EntityLine line = _blocked[number].Line;
+            RepairPlan? plan = null;
+            try
             {
-                _blocked.Remove(number, out (EntityLine Line, string) blocked);
-                await PutAsync(number, blocked.Line, cancellation);
+                plan = await repairer.PlanAsync(line, token);
             }
+            catch (Exception fault) when (fault is RefusedException or EntityException)
+            {
+                // Without a plan the line frees nothing, and its own attempt reports why.
+            }
+
+            _plans.Enqueue(new PlannedLine(number, line.Key, plan ?? new RepairPlan()));
+        });
+    }
+
+    private async Task FollowPlansAsync(CancellationToken cancellation)
+    {
+        var order = UniqueOrder.Of(_plans);
+        foreach (PlannedLine[] step in order.Steps)
+        {
+            try
+            {
+                bool isChanged = repairer.IsDryRun || await ApplyAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation);
+                foreach (PlannedLine line in step)
+                {
+                    _blocked.Remove(line.Number, out _);
+                    Count(line.Key, isChanged);
+                }
+            }
+            catch (Exception fault) when (fault is RefusedException or EntityException)
+            {
+                order.Refused.AddRange(step.Select(line => (line, fault.Message)));
+            }
+        }
+
+        foreach ((PlannedLine line, string reason) in order.Refused.OrderBy(each => each.Line.Number))
+        {
+            _blocked.Remove(line.Number, out _);
+            Refuse(line.Number, $"{line.Key.ToStringUtf8()}: {reason}");
         }
     }
 
-    private bool TryReserveRetry(EntityLine line) => !repairer.IsDryRun && Interlocked.Add(ref _blockedBytes, line.State.Length) <= MaxBlockedBytes;
+    private async Task<bool> ApplyAsync(EntityLine[] lines, CancellationToken cancellation)
+    {
+        if (lines is [var only])
+        {
+            return await repairer.RepairAsync(only, cancellation);
+        }
+
+        await new ValueSwap(repairer, lines, cancellation).RunAsync();
+        return true;
+    }
+
+    private bool TryReserveRetry(EntityLine line) => Interlocked.Add(ref _blockedBytes, line.Bytes) - line.Bytes <= MaxBlockedBytes;
 
     private IEnumerable<(long Number, EntityLine Line)> ReadLines(ByteLines lines)
     {
@@ -165,11 +217,14 @@ internal sealed class EntityImport(EntityRepairer repairer)
     {
         try
         {
-            bool isChanged = await repairer.RepairAsync(line.Key, line.State, line.Version, line.Form, cancellation);
-            Interlocked.Increment(ref isChanged ? ref _changed : ref _unchanged);
-            if (isChanged && repairer.IsDryRun)
+            RepairPlan? plan = repairer.IsDryRun ? await repairer.PlanAsync(line, cancellation) : null;
+            if (plan is { Claims.Count: > 0 } or { Freed.Count: > 0 })
             {
-                Console.WriteLine(TerminalText.Escape($"would change {line.Key.ToStringUtf8()}"));
+                _plans.Enqueue(new PlannedLine(number, line.Key, plan));
+            }
+            else
+            {
+                Count(line.Key, repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation));
             }
         }
         catch (RefusedException refusal) when (UniqueValues.IsTaken(refusal, line.Key) && TryReserveRetry(line))
@@ -179,6 +234,15 @@ internal sealed class EntityImport(EntityRepairer repairer)
         catch (Exception fault) when (fault is RefusedException or EntityException)
         {
             Refuse(number, $"{line.Key.ToStringUtf8()}: {fault.Message}");
+        }
+    }
+
+    private void Count(ByteString key, bool isChanged)
+    {
+        Interlocked.Increment(ref isChanged ? ref _changed : ref _unchanged);
+        if (isChanged && repairer.IsDryRun)
+        {
+            Console.WriteLine(TerminalText.Escape($"would change {key.ToStringUtf8()}"));
         }
     }
 

@@ -4,8 +4,11 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -20,7 +23,22 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>Stands for the <see cref="OwnMembersMark"/>, which is white space that tools for JSON drop.</summary>
     private const string LastOwnMember = "lastOwnMember";
 
-    private static readonly string[] Members = ["type", "id", "version", "state", "form", LastOwnMember];
+    private static readonly string[] Members =
+        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", EntityContents.Collections, EntityContents.Timers];
+
+    /// <summary>Null if the line has only a state.</summary>
+    public PutBack? Contents { get; init; }
+
+    /// <summary>The time of the backup in Unix milliseconds; 0 if the line has none.</summary>
+    public ulong AsOf { get; init; }
+
+    /// <summary>If the entity had begun again after an erasure: the clock of that.</summary>
+    public ulong AfterErasure { get; init; }
+
+    public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
+
+    public static string Write(BackupEntity entity, LogTime asOf) =>
+        $"{Write(entity.Row)[..^1]},\"asOf\":\"{ArchiveTime.Text(asOf)}\"{EntityContents.Write(entity.Contents)}}}";
 
     /// <param name="row">With its key.</param>
     public static string Write(EntityRow row)
@@ -28,6 +46,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         string[] names = row.Key.ToStringUtf8().Split('/', 2);
         int form = JsonTrailer.Of(StateStamp.Remove(row.State.Span)).Number;
         string mark = OwnMembersMark.FindMember(row.State.Span) is { } last ? $",\"{LastOwnMember}\":\"{JsonEncodedText.Encode(last)}\"" : "";
+        mark += row.LastErasure == 0 ? "" : $",\"afterErasure\":\"{row.LastErasure:x16}\"";
         return $"{{\"type\":\"{JsonEncodedText.Encode(names[0])}\",\"id\":\"{JsonEncodedText.Encode(names[1])}\","
             + $"\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)},\"form\":{form}{mark}}}";
     }
@@ -56,7 +75,12 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             KeyOf(StringOf(json, "type"), StringOf(json, "id")),
             json.TryGetProperty("version", out _) ? ParseVersion(StringOf(json, "version")) : 0,
             json.TryGetProperty("state", out JsonElement state) ? WithMark(StateOf(state), json) : throw new FormatException("It has no 'state'."),
-            json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null);
+            json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null)
+        {
+            Contents = EntityContents.Read(json),
+            AsOf = json.TryGetProperty("asOf", out JsonElement asOf) ? TimeOf(asOf) : 0,
+            AfterErasure = json.TryGetProperty("afterErasure", out _) ? ParseVersion(StringOf(json, "afterErasure")) : 0,
+        };
     }
 
     /// <exception cref="ActorPhysics.Entities.EntityException">The type or id is malformed.</exception>
@@ -119,6 +143,11 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         return ByteString.CopyFrom(OwnMembersMark.InsertAfter(state.Span, last)
             ?? throw new FormatException($"Its state lacks '{last}', which '{LastOwnMember}' names. Name the member that came before it."));
     }
+
+    private static ulong TimeOf(JsonElement time) =>
+        time.ValueKind == JsonValueKind.String && time.TryGetDateTimeOffset(out DateTimeOffset value) && value >= DateTimeOffset.UnixEpoch
+            ? (ulong)value.ToUnixTimeMilliseconds()
+            : throw new FormatException("Its 'asOf' is no time.");
 
     private static int FormOf(JsonElement form) =>
         form.ValueKind == JsonValueKind.Number && form.TryGetInt32(out int number) && number is >= 0 and <= JsonTrailer.MaxNumber

@@ -1,4 +1,5 @@
 using ActorPhysics.Client;
+using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -12,39 +13,131 @@ namespace ActorPhysics.Cli.Entities;
 /// <param name="ignoresVersions">Whether an entity is changed whatever its version.</param>
 internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, bool ignoresVersions)
 {
-    private readonly EntityCaller _caller = new(client);
+    public EntityCaller Caller { get; } = new(client);
 
     public bool IsDryRun => options.IsDryRun;
 
     /// <summary>Returns false if the entity was as wanted already.</summary>
-    /// <param name="state">Empty to delete the entity.</param>
-    /// <param name="version">0 if the entity must not exist.</param>
-    /// <param name="form">Null if the state was written by hand.</param>
+    /// <param name="line">With an empty state, it deletes the entity.</param>
     /// <exception cref="RequestException">The repair was refused, or no node answered.</exception>
-    public async Task<bool> RepairAsync(ByteString key, ByteString state, ulong version, int? form, CancellationToken cancellation)
+    public async Task<bool> RepairAsync(EntityLine line, CancellationToken cancellation)
     {
-        var repair = new Repair(options);
-        if (!ignoresVersions)
+        if (IsDryRun)
         {
-            repair.Version = version;
+            return RequireFreeValues(await PlanAsync(line, cancellation));
         }
 
-        if (form is { } number)
+        Repair repair = await CompareAsync(line, cancellation);
+        if (line.Contents is null)
+        {
+            return await SendAsync(line, repair, cancellation) == Names.RepairChanged;
+        }
+
+        var pages = new PagedPutBack(Caller, line.Key, line.Contents);
+        if (!pages.TryFillHead())
+        {
+            if (!RequireFreeValues(await PlanAsync(line, new Repair(repair) { IsDryRun = true }, cancellation)))
+            {
+                return false;
+            }
+
+            await pages.StageAsync(cancellation);
+        }
+
+        try
+        {
+            bool isChanged = await SendAsync(line, new Repair(repair) { PutBack = pages.Head }, cancellation) == Names.RepairChanged;
+            await (isChanged ? pages.FinishAsync(cancellation) : pages.AbandonAsync(cancellation));
+            return isChanged;
+        }
+        catch (RefusedException refusal) when (refusal.Message != Names.PutBackOvertaken)
+        {
+            await pages.AbandonAsync(cancellation);
+            throw;
+        }
+    }
+
+    /// <summary>Changes nothing. Returns null if the entity is as wanted already.</summary>
+    /// <inheritdoc cref="RepairAsync" path="/exception"/>
+    public async Task<RepairPlan?> PlanAsync(EntityLine line, CancellationToken cancellation) =>
+        await PlanAsync(line, new Repair(await CompareAsync(line, cancellation)) { IsDryRun = true }, cancellation);
+
+    /// <summary>As the plan of a dry run, with the commit.</summary>
+    public Task<RepairPlan?> PrepareAsync(EntityLine line, PutBack? head, CancellationToken cancellation) =>
+        PlanAsync(line, new Repair(RepairOf(line)) { PutBack = head }, cancellation);
+
+    /// <summary>Returns whether anything would change.</summary>
+    private static bool RequireFreeValues(RepairPlan? plan) =>
+        plan?.Claims.FirstOrDefault(claim => claim.Holders.Count > 0) is { } taken ? throw new RefusedException(taken.Refusal) : plan is not null;
+
+    private async Task<RepairPlan?> PlanAsync(EntityLine line, Repair repair, CancellationToken cancellation)
+    {
+        ByteString reply;
+        try
+        {
+            reply = await SendAsync(line, new Repair(repair) { WantsPlan = true }, cancellation);
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && repair.IsDryRun)
+        {
+            // A node of release 0.4.0 makes no plans.
+            reply = await SendAsync(line, repair, cancellation);
+        }
+
+        if (reply == Names.RepairUnchanged)
+        {
+            return null;
+        }
+
+        return reply == Names.RepairChanged ? new RepairPlan() : RepairPlan.Parser.ParseFrom(reply);
+    }
+
+    private async ValueTask<Repair> CompareAsync(EntityLine line, CancellationToken cancellation)
+    {
+        Repair repair = RepairOf(line);
+        if (line.Contents is not null)
+        {
+            repair.PutBack = new PutBack();
+            repair.SameAtVersion = await ExplainAsync(new ContentsComparison(Caller, line.Key, cancellation).FindSameVersionAsync(line.Contents));
+        }
+
+        return repair;
+    }
+
+    private Repair RepairOf(EntityLine line)
+    {
+        var repair = new Repair(options) { AsOf = line.Contents is null ? 0 : line.AsOf, AfterErasure = line.AfterErasure };
+        if (!ignoresVersions)
+        {
+            repair.Version = line.Version;
+        }
+
+        if (line.Form is { } number)
         {
             repair.Form = number;
         }
 
-        var message = new Message { Name = Names.RepairMessage, Json = state };
-        var call = new EntityCall { Key = key, Origin = new Origin(), Message = message, Repair = repair };
+        return repair;
+    }
+
+    private async Task<ByteString> SendAsync(EntityLine line, Repair repair, CancellationToken cancellation)
+    {
+        var message = new Message { Name = Names.RepairMessage, Json = line.State };
+        var call = new EntityCall { Key = line.Key, Origin = new Origin(), Message = message, Repair = repair };
+        CallReply reply = await ExplainAsync(Caller.CallAsync(call, client.Options.RequestTimeout, cancellation).AsTask());
+        reply.Unwrap(codec: null);
+        return reply.Json;
+    }
+
+    private static async Task<T> ExplainAsync<T>(Task<T> request)
+    {
         try
         {
-            CallReply reply = await _caller.CallAsync(call, client.Options.RequestTimeout, cancellation);
-            reply.Unwrap(codec: null);
-            return reply.Json == Names.RepairChanged;
+            return await request;
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest)
         {
-            throw new RequestRefusedException(refusal.Outcome, $"{refusal.Message} (a node of an earlier release cannot repair entities)");
+            const string Hint = "a node of an earlier release cannot repair entities, or cannot put back their timers, maps and lists";
+            throw new RequestRefusedException(refusal.Outcome, $"{refusal.Message} ({Hint})");
         }
     }
 }

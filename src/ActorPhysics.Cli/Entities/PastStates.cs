@@ -1,9 +1,9 @@
 using System.CommandLine;
+using System.Text;
 using ActorPhysics.Cli.Commands;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Backup;
-using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
@@ -18,24 +18,47 @@ internal sealed class PastStates
 
     public Option<string?> Time { get; } = BackupInput.TimeOption();
 
+    public Option<bool> WithErased { get; } = BackupInput.ErasedOption();
+
     /// <summary>Prints the state of one entity.</summary>
     /// <returns>The exit code.</returns>
     public static int Print(BackupSections backup, ByteString key, bool asLine)
     {
-        EntityRow? found = null;
-        if (BackupStates.Read(backup, key, row => found = row, isWholeKey: true).Contains(key))
+        BackupEntity? found = null;
+        if (BackupStates.Read(backup, key, entity => found = entity, isWholeKey: true).Contains(key))
         {
             WarnOfUnsettled(key);
         }
 
         if (found is null)
         {
-            Console.Error.WriteLine(TerminalText.Escape($"there was no {key.ToStringUtf8()} at that time"));
+            Console.Error.WriteLine(TerminalText.Escape($"there was no {key.ToStringUtf8()} at that time, or it has been erased since"));
             return ExitCodes.Failed;
         }
 
-        Console.WriteLine(asLine ? EntityLine.Write(found) : EntityLine.TextOf(found.State));
-        return ExitCodes.Done;
+        string? text = asLine ? LineOf(found, backup) : EntityLine.TextOf(found.Row.State);
+        Console.WriteLine(text);
+        return text is null ? ExitCodes.Failed : ExitCodes.Done;
+    }
+
+    /// <summary>Null if an import could not read the line, which the error stream then says.</summary>
+    public static string? LineOf(BackupEntity entity, BackupSections backup)
+    {
+        string name = TerminalText.Escape(entity.Row.Key.ToStringUtf8());
+        if (entity.AwaitsAnswer)
+        {
+            Console.Error.WriteLine($"check {name}: it was waiting for an answer or for its own message, which does not come a second time");
+        }
+
+        long bytes = entity.Contents.Collections.Sum(collection => collection.Items.Sum(item => (long)item.CalculateSize()));
+        if (bytes < ByteLines.MaxLineBytes && EntityLine.Write(entity, backup.Manifest.TakenAt) is var line
+            && Encoding.UTF8.GetByteCount(line) < ByteLines.MaxLineBytes - 1)
+        {
+            return line;
+        }
+
+        Console.Error.WriteLine($"{name} is left out: its line would have more than {ByteLines.MaxLineBytes >> 20} MiB");
+        return null;
     }
 
     public static void WarnOfUnsettled(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(
@@ -46,6 +69,6 @@ internal sealed class PastStates
     {
         (null, null) => null,
         (null, _) => throw new ArgumentException("--at needs --backup with the address of the archive"),
-        var (address, time) => new BackupInput(address, time, cancellation),
+        var (address, time) => new BackupInput(address, time, cancellation) { WithErased = parsed.GetValue(WithErased) },
     };
 }

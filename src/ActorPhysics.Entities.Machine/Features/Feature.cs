@@ -11,6 +11,16 @@ internal readonly record struct EntityWrite(EntityTables Tables, ApplyContext Co
     public ReadOnlySpan<byte> Entity => Key.Span;
 }
 
+/// <summary>One step of an erasure.</summary>
+/// <param name="Key">Of its row in <see cref="EntityTable.Erasures"/>.</param>
+internal readonly record struct ErasureStep(EntityTables Tables, ApplyContext Context, byte[] Key, ErasureRow Rest)
+{
+    public ReadOnlySpan<byte> Entity => EntityKeys.EntityOf(Key);
+
+    /// <summary>What the entity has stored since then stays.</summary>
+    public ulong Clock => EntityKeys.TimeOf(Key);
+}
+
 /// <summary>
 /// A part of the entity machine that owns some tables. It keeps no state outside the store, so a snapshot and a backup have all of it. Its
 /// methods also run for the logs of earlier versions, and must not change what those store. See CONTRIBUTING.md for how to add one.
@@ -36,6 +46,7 @@ internal abstract class Feature
         new TimersFeature(),
         new OwedWorkFeature(),
         new OutboxWorkFeature(),
+        new PutBacksFeature(),
         new TransitFeature(),
     ];
 
@@ -56,8 +67,15 @@ internal abstract class Feature
     /// Does one bounded step of what <see cref="OnErase"/> has left, and returns whether there is more. It is called within the erasing commit,
     /// and again while any feature has more, so it does nothing once its own part is done.
     /// </summary>
-    /// <param name="clock">Of the erasure. What the entity has stored since then stays.</param>
-    public virtual bool ContinueErasure(EntityTables tables, ReadOnlySpan<byte> entity, ErasureRow rest, ulong clock) => false;
+    public virtual bool ContinueErasure(in ErasureStep step) => false;
+
+    /// <summary>Whether a job of the feature may still have data to remove for an erasure up to this clock.</summary>
+    public virtual bool IsRemoving(EntityTables tables, ulong clock) => false;
+
+    /// <summary>An outcome puts the entity back. The row has its state by now, and <see cref="OnOutcome"/> follows.</summary>
+    public virtual void OnPutBack(in EntityWrite write, PutBack back)
+    {
+    }
 
     public virtual void OnDelete(in EntityWrite write)
     {

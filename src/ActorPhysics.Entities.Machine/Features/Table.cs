@@ -11,6 +11,9 @@ internal enum Remains
     /// <summary>Rows may stay, with ids, numbers and times, but without the entity's data.</summary>
     RowsWithoutData,
 
+    /// <summary>Rows may stay with the entity's data until its pending messages and calls are delivered.</summary>
+    DataUntilDelivered,
+
     /// <summary>Rows may stay with the entity's data.</summary>
     Data,
 }
@@ -30,7 +33,7 @@ internal sealed record Table(EntityTable Id)
 
     public required Remains AfterErasure { get; init; }
 
-    /// <summary>Whether an export has the rows' data.</summary>
+    /// <summary>Whether an export from a backup has the rows' data.</summary>
     public required bool IsExported { get; init; }
 
     /// <summary>Whether putting an entity back replaces the rows' data. Otherwise it stays as it is.</summary>
@@ -61,6 +64,10 @@ internal sealed record Table(EntityTable Id)
         IsExported = false,
         IsPutBack = false,
     };
+
+    /// <summary>A table that comes and goes with its entity's state.</summary>
+    public static Table WithState(EntityTable id) =>
+        BesideState(id, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing) with { IsExported = true, IsPutBack = true };
 
     /// <summary>The same table, with keys from <see cref="EntityKeys.Timed"/>.</summary>
     public Table ByTime() => this with { EntityAt = static _ => EntityKeys.TimedBytes };

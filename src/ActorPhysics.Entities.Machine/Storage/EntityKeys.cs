@@ -30,6 +30,7 @@ internal enum EntityTable : byte
     ErasedInFeed = (byte)'p',
     QueueIndex = (byte)'q',
     Receipts = (byte)'r',
+    Tombstones = (byte)'s',
     Timers = (byte)'t',
     PastStates = (byte)'u',
     EventFeed = (byte)'v',
@@ -37,6 +38,7 @@ internal enum EntityTable : byte
     Sweeps = (byte)'x',
     Erasures = (byte)'y',
     DeadLetters = (byte)'z',
+    PutBacks = (byte)'{',
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

@@ -85,6 +85,12 @@ internal sealed class EntityTables
 
     public long FeedBytes { get; set; }
 
+    /// <summary>The time at which the <see cref="Horizon"/> last moved.</summary>
+    public ulong LastTime => _lastTime;
+
+    /// <summary>How often erased data has left these tables. It decides no state.</summary>
+    public long Removals { get; set; }
+
     public ulong Tick(LogTime now) => Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
 
     public void AdvanceHorizon(LogTime now)
@@ -137,9 +143,11 @@ internal sealed class EntityTables
         return clocks;
     }
 
+    public void RaiseClock(ulong clock) => Clock = Math.Max(Clock, clock);
+
     public void RaiseClocks(ReadOnlySpan<byte> clocks)
     {
-        Clock = Math.Max(Clock, BinaryPrimitives.ReadUInt64BigEndian(clocks));
+        RaiseClock(BinaryPrimitives.ReadUInt64BigEndian(clocks));
         Horizon = Math.Max(Horizon, BinaryPrimitives.ReadUInt64BigEndian(clocks[8..]));
         _lastTime = Math.Max(_lastTime, BinaryPrimitives.ReadUInt64BigEndian(clocks[16..]));
     }

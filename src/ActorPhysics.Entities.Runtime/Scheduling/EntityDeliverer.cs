@@ -20,12 +20,20 @@ internal sealed class EntityDeliverer(EntityCaller caller)
     public async Task<AttemptResult> AttemptAsync(Attempt attempt)
     {
         OwedItem item = attempt.Item;
+        if (TransactionResults.IsOrder(item.Call))
+        {
+            return await EraseResultAsync(attempt).ConfigureAwait(false);
+        }
+
         EntityCall call = item.Call.Origin is not null ? item.Call : new EntityCall
         {
             Key = item.Call.Key,
             Message = item.Call.Message,
             AnswerToken = item.Call.AnswerToken,
             Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt, HeadStartMs = attempt.HeadStartMs },
+            Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
+                ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure }
+                : new Queued { Since = item.Since },
         };
 
         AttemptResult result;
@@ -110,11 +118,32 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         {
             return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
         }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is not null)
+        {
+            // The receiver's leader does not know tombstones yet.
+            return await SendAsync(new EntityCall(call) { Queued = null }, timeout).ConfigureAwait(false);
+        }
         catch (RequestRefusedException refusal)
             when (refusal.Outcome == ResponseOutcome.BadRequest && call.Clone() is var plain && plain.Message.DropMereTrace())
         {
             // The receiver's leader does not know contexts yet.
             return await caller.SendAsync(plain, timeout, CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>It is never given up.</summary>
+    private async Task<AttemptResult> EraseResultAsync(Attempt attempt)
+    {
+        try
+        {
+            EntityCall order = attempt.Item.Call;
+            var erase = new EntityRequest { Key = order.Key, EraseResult = ResultLink.Parser.ParseFrom(order.Message.Json) };
+            await caller.AskShardAsync(erase, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
+            return AttemptResult.Done();
+        }
+        catch (Exception fault)
+        {
+            return AttemptResult.Failed(DeadLetters.Describe(attempt.Item, fault.Message)) with { Fault = fault };
         }
     }
 

@@ -121,7 +121,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Sends a command, or a linearizable query, about one key.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation)
     {
-        RequestKind kind = request is { Commit: null, Answer: null, Close: null } ? RequestKind.Read : RequestKind.Command;
+        RequestKind kind = EntityRequests.IsCommand(request) ? RequestKind.Command : RequestKind.Read;
         return Submit(kind, request.Key, request, timeout, cancellation);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Reflection;
+using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Entities.Events;
 
@@ -17,6 +18,7 @@ internal static class EventClasses<TEvent>
     {
         [] => null,
         [var only] => only,
+        null when name == EntityRequests.PutBackEvent => null,
         null => throw new EntityException(
             EntityFailure.UnknownRequest,
             $"The assembly {Name.Name}, which holds {typeof(TEvent).Name}, has no class for the event {name} in this build. "

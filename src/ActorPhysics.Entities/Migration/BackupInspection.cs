@@ -24,20 +24,6 @@ internal sealed class BackupInspection(EntityTypes types)
         Unreadable.Sort((one, other) => string.CompareOrdinal(one.ToString(), other.ToString()));
     }
 
-    private static IEnumerable<Item> ReadItems(EntityTables tables, ByteString entity, CollectionRow collection)
-    {
-        var read = new ReadItems { Collection = collection.Id, Limit = EntityRequests.MaxPageRows };
-        while (ItemRows.Read(tables, entity.Span, read).Items is [.., var last] items)
-        {
-            foreach (Item item in items)
-            {
-                yield return item;
-            }
-
-            read.From = ByteString.CopyFrom([.. last.Key.Span, 0]);
-        }
-    }
-
     private void CheckStore(EntityMachine machine, OutboxState outbox)
     {
         for (StoreCursor row = machine.Tables.Scan(EntityTable.Entities); row.MoveNext();)
@@ -47,7 +33,7 @@ internal sealed class BackupInspection(EntityTypes types)
             CheckState(key, entity.State);
             foreach (CollectionRow collection in entity.Collections)
             {
-                CheckItems(key, collection.Name, collection.IsList, ReadItems(machine.Tables, key, collection));
+                CheckItems(key, collection.Name, collection.IsList, ItemRows.ReadAll(machine.Tables, key, collection));
             }
         }
 
@@ -61,7 +47,7 @@ internal sealed class BackupInspection(EntityTypes types)
             CheckOwed(effect.Destination, EntityCall.Parser.ParseFrom(effect.Payload.Span));
         }
 
-        foreach (OwedItem item in OwedListing.ReadAll(machine.Tables))
+        foreach (OwedItem item in OwedListing.ReadAll(machine.Tables).Where(item => item.AfterErasure == 0))
         {
             CheckOwed(item.Queue, item.Call);
         }

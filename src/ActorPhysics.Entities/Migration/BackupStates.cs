@@ -1,28 +1,36 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Migration;
 
-/// <summary>Reads stored states from a backup, without the application's code.</summary>
+/// <summary>An entity in a backup.</summary>
+/// <param name="Row">With its key.</param>
+/// <param name="Contents">Its maps, lists and timers.</param>
+/// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way. A put-back does not bring that again.</param>
+internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer);
+
+/// <summary>Reads stored entities from a backup, without the application's code.</summary>
 internal static class BackupStates
 {
     /// <summary>Passes on each entity whose key begins with the prefix, once.</summary>
     /// <param name="isWholeKey">Whether only the entity of exactly that key is wanted.</param>
     /// <returns>The keys of those that a transaction, split or merge was changing, so that a restore might give them another state.</returns>
     /// <exception cref="ArgumentException">The backup holds no entities.</exception>
-    public static IReadOnlyCollection<ByteString> Read(BackupSections backup, ByteString prefix, Action<EntityRow> onRow, bool isWholeKey = false)
+    public static IReadOnlyCollection<ByteString> Read(
+        BackupSections backup, ByteString prefix, Action<BackupEntity> onEntity, bool isWholeKey = false)
     {
         HashSet<ByteString> seen = [];
         HashSet<ByteString> unsettled = [];
-        List<EntityRow> moving = [];
-        void Pass(EntityRow row)
+        List<BackupEntity> moving = [];
+        void Pass(BackupEntity entity)
         {
-            if (seen.Add(row.Key))
+            if (seen.Add(entity.Row.Key))
             {
-                onRow(row);
+                onEntity(entity);
             }
         }
 
@@ -38,22 +46,39 @@ internal static class BackupStates
         byte[] end = isWholeKey ? [.. first, 0] : EntityKeys.After(first);
         new BackupShards(NoteUndecided, (shard, _) => ReadRows(shard, first, end, Pass), (keys, _) => ReadRows(keys, first, end, moving.Add))
             .Read(backup, onlyKey: isWholeKey ? prefix : null);
-        foreach (EntityRow row in moving.Where(row => !seen.Contains(row.Key)))
+        foreach (BackupEntity entity in moving.Where(each => !seen.Contains(each.Row.Key)))
         {
-            unsettled.Add(row.Key);
-            Pass(row);
+            unsettled.Add(entity.Row.Key);
+            Pass(entity);
         }
 
         return unsettled;
     }
 
-    private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, Action<EntityRow> onRow)
+    /// <inheritdoc cref="LaterErasures.Read"/>
+    public static ByteString ReadErasures(BackupSections backup, ulong after) => LaterErasures.Read(backup, after);
+
+    private static BackupEntity ReadEntity(EntityTables tables, EntityRow row)
+    {
+        var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key) } };
+        foreach (CollectionRow stored in row.Collections)
+        {
+            IEnumerable<Item> items = ItemRows.ReadAll(tables, row.Key, stored);
+            contents.Collections.Add(new CollectionEdits { Name = stored.Name, IsList = stored.IsList, Items = { items } });
+        }
+
+        bool awaitsAnswer = tables.Queues.Rows.Count > 0 && OwedListing.ReadPendingOf(tables, row.Key)
+            .Any(item => item.Call.AnswerToken != 0 || (item.Queue == OwedQueues.Messages && item.Call.Key == row.Key));
+        return new BackupEntity(row, contents, awaitsAnswer);
+    }
+
+    private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, Action<BackupEntity> onEntity)
     {
         for (StoreCursor cursor = machine.Tables.Store.Scan(first, end); cursor.MoveNext();)
         {
             if (machine.Tables.Rows.ReadAt(cursor) is { Version: not 0 } row)
             {
-                onRow(EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key)));
+                onEntity(ReadEntity(machine.Tables, EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key))));
             }
         }
     }

@@ -1,12 +1,15 @@
 using System.IO.Hashing;
 using System.Text;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -79,6 +82,23 @@ internal static class UniqueValues
 
     /// <summary>An outcome that gives a lock a new version.</summary>
     public static Outcome ChangeOfLock() => new() { State = ByteString.CopyFromUtf8("{}") };
+
+    /// <summary>What a transaction needs, beside the commits of the entities, to take these values.</summary>
+    public static IEnumerable<TransactionStep> StepsOfLocks(IReadOnlyList<UniqueClaim> claims, Func<ulong> newVersion)
+    {
+        foreach (UniqueClaim claim in claims.DistinctBy(each => each.Lock))
+        {
+            yield return StepOf(claim.Lock, new Commit { ExpectedVersion = claim.LockVersion, Version = newVersion(), Outcomes = { ChangeOfLock() } });
+        }
+
+        foreach (ByteString anchor in claims.Select(claim => claim.TimeAnchor).Where(key => !key.IsEmpty).Distinct())
+        {
+            yield return EntityCopy.ExpectVersion(anchor, version: 0);
+        }
+    }
+
+    public static TransactionStep StepOf(ByteString key, Commit commit) =>
+        TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
 
     private static string StartOfRefusal(string type) => $"Another {type} has the same ";
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -63,6 +64,11 @@ internal sealed class TransactionKey
     /// <param name="seen">The entities that the transaction's handlers have seen.</param>
     public TransactionStep ToStep(CallReply reply, EntityCopy[] seen)
     {
+        if (TransactionResults.HasData(reply))
+        {
+            LinkTo(seen);
+        }
+
         KeyOwner.Record(reply, _shared);
         var commit = new Commit();
         if (_tenantsReceipt is null)
@@ -79,12 +85,9 @@ internal sealed class TransactionKey
             }
         }
 
-        ByteString key = KeyOf(_shared.Receipt);
+        ByteString key = TransactionResults.KeyOf(_shared.Receipt);
         return TransactionStep.Do(_caller.Space, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
     }
-
-    /// <summary>Where all receipts of one key are stored. No entity type has such a name.</summary>
-    private static ByteString KeyOf(ByteString receipt) => ByteString.CopyFrom([.. "$transaction/"u8, .. receipt.Span]);
 
     private static ByteString? TenantsReceiptOf(ByteString shared) => ReceiptMarks.HashOfTenant(RequestValues.All) is { Length: > 0 } tenant
         ? ByteString.CopyFromUtf8($"{shared.ToStringUtf8()}/{tenant}")
@@ -93,7 +96,7 @@ internal sealed class TransactionKey
     private static async Task<(Receipt? Own, Receipt? Shared)> ReadAsync(
         EntityCaller caller, ByteString shared, ByteString? own, TimeSpan timeout, CancellationToken cancellation)
     {
-        Task<Receipt?> ReadOneAsync(ByteString name) => caller.ReadReceiptAsync(KeyOf(shared), name, timeout, cancellation);
+        Task<Receipt?> ReadOneAsync(ByteString name) => caller.ReadReceiptAsync(TransactionResults.KeyOf(shared), name, timeout, cancellation);
         if (own is null)
         {
             return (null, await ReadOneAsync(shared).ConfigureAwait(false));
@@ -113,6 +116,24 @@ internal sealed class TransactionKey
 
     private static bool BeginsWithWord(string id, string word) =>
         id.StartsWith(word, StringComparison.Ordinal) && (id.Length == word.Length || !char.IsLetterOrDigit(id[word.Length]));
+
+    /// <summary>The link comes first, so that an erasure in this very transaction finds it.</summary>
+    private void LinkTo(EntityCopy[] seen)
+    {
+        var link = new ResultLink
+        {
+            Shared = _shared.Receipt,
+            IsInShared = _tenantsReceipt is null || !_isSharedTaken,
+            TenantSuffix = _tenantsReceipt is null ? ByteString.Empty : ByteString.CopyFrom(_tenantsReceipt.Span[_shared.Receipt.Length..]),
+        };
+        foreach (EntityCopy copy in seen.Where(copy => copy.Row!.MachineVersion >= EntityRequests.TombstoneVersion))
+        {
+            if (!EntityRequests.IsInternal(copy.Key.Span))
+            {
+                copy.Commit!.Outcomes.Insert(0, TransactionResults.OutcomeOf(link, _caller.Runtime.NextId()));
+            }
+        }
+    }
 
     private CallReply ReplyIn(Receipt receipt) =>
         KeyOwner.IsAnothers(receipt.Reply, _shared) || !_fingerprint.Matches(receipt) ? Outcomes.KeyReused : receipt.Reply;

@@ -129,7 +129,7 @@ internal sealed class TransactionRound(EntityCaller caller)
         if (copy.Commit!.Outcomes.Count > 0)
         {
             own.Commit.Outcomes.Add(copy.Commit.Outcomes);
-            own.LastRecorder = copy.LastRecorder;
+            own.LastRecorder = copy.LastRecorder == 0 ? own.LastRecorder : copy.LastRecorder;
             _writers[copy.Key] = _writers.GetValueOrDefault(copy.Key) + 1;
             _bytes += copy.Commit.CalculateSize();
             IsFull |= copy.Commit.Outcomes.Any(outcome => outcome.Deleted);

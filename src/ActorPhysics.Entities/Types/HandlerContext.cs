@@ -1,6 +1,7 @@
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
@@ -174,12 +175,19 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Copies?.Events.Add(EventCodec.Decode(happened.GetType(), recorded));
     }
 
-    public void Erase()
+    public void Erase(bool cancelsCalls)
     {
         Delete();
         Outcome.Erases = true;
         Outcome.Events.Clear();
         Copies?.Events.Clear();
+        Outcome.CancelsCalls |= cancelsCalls;
+
+        // A plain message to itself is how an entity goes on with an anonymous state.
+        foreach (Send send in Outcome.Sends.Where(send => send.Entity != type.KeyOf(id) || send.Questions.Count > 0))
+        {
+            send.AfterErasure = ErasedWork.Answered;
+        }
     }
 
     public void Call(string destination, object request, CallOptions? options)

@@ -13,7 +13,10 @@ internal static class Names
     /// <summary>No handler has this name.</summary>
     public const string RepairMessage = "$repair";
 
+    public const string PutBackOvertaken = "It was deleted meanwhile, or another import is putting it back. Run the import again.";
+
     public static readonly ByteString RepairChanged = ByteString.CopyFromUtf8("true");
+    public static readonly ByteString RepairUnchanged = ByteString.CopyFromUtf8("false");
 
     /// <exception cref="EntityException">The id is malformed, or probably a route value that stands for another id.</exception>
     public static string RequireId(string? id) => Require(id, "entity's id").Contains("%2F", StringComparison.OrdinalIgnoreCase)

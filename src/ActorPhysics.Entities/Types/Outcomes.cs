@@ -18,7 +18,7 @@ internal static class Outcomes
     public static CallReply KeyReused => ReplyOf(new EntityException(EntityFailure.KeyReused, "The idempotency key was used for another request."));
 
     public static bool HasEffect(this Outcome outcome) =>
-        outcome.ChangeCase != Outcome.ChangeOneofCase.None
+        outcome is not { ChangeCase: Outcome.ChangeOneofCase.None, CancelsCalls: false, PutBack: null }
         || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count > 0;
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
@@ -34,6 +34,7 @@ internal static class Outcomes
             outcome.Timers[i].SetAt = 0;
         }
 
+        outcome.FitSendsTo(machineVersion);
         if (machineVersion < EntityRequests.EventsVersion)
         {
             foreach (Message? message in outcome.Timers.Select(timer => timer.Message).Concat(outcome.Sends.Select(send => send.Message)))
@@ -46,6 +47,15 @@ internal static class Outcomes
             && StatePatch.TryCreate(before.Span, outcome.State.Span, outcome.State.Length / 2) is { } patch)
         {
             outcome.Patch = UnsafeByteOperations.UnsafeWrap(patch);
+        }
+    }
+
+    /// <summary>A shard without tombstones takes no marks of erased work.</summary>
+    public static void FitSendsTo(this Outcome outcome, int machineVersion)
+    {
+        for (int i = 0; i < outcome.Sends.Count && machineVersion < EntityRequests.TombstoneVersion; i++)
+        {
+            outcome.Sends[i].AfterErasure = 0;
         }
     }
 

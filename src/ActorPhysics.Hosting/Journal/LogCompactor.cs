@@ -49,9 +49,15 @@ internal sealed class LogCompactor(LogState state, WriteAheadJournalOptions opti
     private bool IsWorthwhile()
     {
         Segment oldest = state.Segments[0];
-        if (state.Segments.Count < MinSegments || oldest.IsUnreadable || oldest.LiveBytes == 0)
+        if (oldest.IsUnreadable || oldest.LiveBytes == 0)
         {
             return false;
+        }
+
+        bool isScrubbed = oldest.Number <= state.ScrubsThrough;
+        if (isScrubbed || state.Segments.Count < MinSegments)
+        {
+            return isScrubbed;
         }
 
         long live = 0;

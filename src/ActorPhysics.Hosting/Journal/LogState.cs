@@ -28,6 +28,9 @@ internal sealed class LogState(string folder, ulong journal)
     /// <summary>A stream that nobody remembers may have been lost with all it had.</summary>
     public bool MayMissStreams { get; set; }
 
+    /// <summary>The segments up to this number are emptied, however much in them is alive.</summary>
+    public ulong ScrubsThrough { get; set; }
+
     /// <summary>What was cut when the journal was opened; null when nothing was.</summary>
     public string? TornDetail { get; set; }
 

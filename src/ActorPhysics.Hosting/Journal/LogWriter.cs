@@ -75,6 +75,9 @@ internal sealed class LogWriter
         }
     }
 
+    /// <summary>Goes on in a new segment if one is ready, and otherwise has it prepared. The batch must be empty.</summary>
+    public bool TryRollWithoutWaiting() => _shelf.Hurry() && TryRoll(isEssential: false);
+
     /// <summary>Writes a record of a stream again, if it still lies where it was read.</summary>
     public void Relocate(StreamLog stream, JournalSequence sequence, RecordLocation from, bool guarded, ReadOnlySpan<byte> payload)
     {

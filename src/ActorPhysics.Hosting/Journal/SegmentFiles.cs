@@ -54,6 +54,16 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
         }
     }
 
+    public void DeleteSpares()
+    {
+        while (_spares.TryDequeue(out string? spare))
+        {
+            disk.Delete(spare);
+        }
+
+        disk.SyncFolder(Folder);
+    }
+
     public static void WriteZeros(IDiskFile file, long offset, long length)
     {
         for (long done = 0; done < length; done += WriteBytes)

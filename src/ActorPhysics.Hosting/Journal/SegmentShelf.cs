@@ -31,6 +31,7 @@ internal sealed class SegmentShelf : IDisposable
     private long _restsUntilBytes;
     private volatile bool _hasLargeBatches;
     private bool _isAwaited;
+    private bool _isHurried;
     private bool _isNeededAtOnce;
     private bool _isRetryDue;
     private bool _isClosed;
@@ -145,6 +146,37 @@ internal sealed class SegmentShelf : IDisposable
         }
     }
 
+    /// <summary>Has the next segment prepared without rests. Returns whether it is ready.</summary>
+    public bool Hurry()
+    {
+        lock (_gate)
+        {
+            _isHurried = _ready is null;
+            Monitor.PulseAll(_gate);
+            return !_isHurried;
+        }
+    }
+
+    /// <summary>Deletes the files of all retired segments, also one that is half overwritten.</summary>
+    /// <param name="then">Runs on the shelf's thread, unless a segment has yet to be taken out. Call again in that case.</param>
+    public void DeleteSpares(Action then) => RunAside(() =>
+    {
+        lock (_gate)
+        {
+            if (_retired.Count > 0)
+            {
+                return;
+            }
+
+            _restsUntilBytes = 0;
+        }
+
+        _preparation?.GiveUp();
+        _preparation = null;
+        _files.DeleteSpares();
+        then();
+    });
+
     /// <summary>Runs something slow beside the log thread.</summary>
     public void RunAside(Action job)
     {
@@ -251,7 +283,7 @@ internal sealed class SegmentShelf : IDisposable
     /// <summary>Whether something is to be prepared and there is a reason to think that it can be.</summary>
     private bool IsStockingDue()
     {
-        bool isPreparing = _wanted != 0 && _ready is null && (_isAwaited || _logBytes >= _restsUntilBytes);
+        bool isPreparing = _wanted != 0 && _ready is null && (_isAwaited || _isHurried || _logBytes >= _restsUntilBytes);
         bool isShort = isPreparing || !_files.HasReserve || _full is not null;
         return _failure is null && isShort && (_full is null || _isRetryDue || _isNeededAtOnce);
     }
@@ -338,6 +370,7 @@ internal sealed class SegmentShelf : IDisposable
             {
                 _ready = prepared;
                 _wanted = 0;
+                _isHurried = false;
                 _isNeededAtOnce = false;
                 Monitor.PulseAll(_gate);
             }

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Hosting.Scrubbing;
 using ActorPhysics.Hosting.Storage;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -144,6 +145,8 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
         _state.Segments.ForEach(segment => segment.Dispose());
         _lock.Dispose();
     }
+
+    internal IJournalScrub BeginScrub() => new LogScrub(_shelf, _queue);
 
     /// <param name="refuseLoss">For an owner that cannot go on after a loss. Its exception is thrown before anything is written.</param>
     internal static WriteAheadJournal Open(

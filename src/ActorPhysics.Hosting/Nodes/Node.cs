@@ -9,6 +9,7 @@ using ActorPhysics.Entities;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Storage;
@@ -237,6 +238,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             Clock = _clock,
             DataFolder = _options.Node.DataDir,
             StoreFolder = storeFolder,
+            ScrubJournal = _storage.Journal is WriteAheadJournal log ? log.BeginScrub : null,
             Entities = _entities,
             UsesEntities = _entities.HasClient,
         };

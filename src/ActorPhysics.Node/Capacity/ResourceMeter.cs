@@ -21,6 +21,11 @@ internal interface IResourceMeter
 
     /// <summary>A replica has let go of about this much memory. From any thread.</summary>
     void Released(long bytes);
+
+    /// <summary>Has the collector end the forks of stores that nothing refers to. It does not block.</summary>
+    void CollectForks()
+    {
+    }
 }
 
 /// <summary>Measures this process and its disks. Only a full collection tells live objects from garbage, so it starts one when the answer matters.</summary>
@@ -44,6 +49,8 @@ internal sealed class ResourceMeter : IResourceMeter
     public long MaxHeapBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     public long HeapBytes => GC.GetTotalMemory(forceFullCollection: false);
+
+    public void CollectForks() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
 
     public void Released(long bytes) => Interlocked.Add(ref _releasedBytes, bytes);
 

@@ -40,6 +40,9 @@ public sealed record ClusterSettings
     /// <summary>Whether a cluster that is restored from an archive starts with its timers, calls and effects paused.</summary>
     public bool RestoreHeld { get; init; }
 
+    /// <summary>With <see cref="RestoreTo"/>: whether entities that were erased after that time come back too.</summary>
+    public bool RestoreErased { get; init; }
+
     /// <summary>Whether a configured group is founded only when all its founders run on empty storage. Otherwise a quorum of them suffices.</summary>
     public bool NeedsAllFounders { get; init; }
 

@@ -1,8 +1,14 @@
+using ActorPhysics.Hosting.Configuration.Binding;
+
 namespace ActorPhysics.Hosting.Configuration;
 
-/// <summary>What a node asks of the clients of entities. See docs/entities-front-end.md.</summary>
+/// <summary>How a node runs entities.</summary>
 public sealed record EntitySettings
 {
     /// <summary>Refuses the transactions of clients that would run handlers in their own process, perhaps those of an older build.</summary>
     public bool HandlersOnNodesOnly { get; init; }
+
+    /// <summary>The time within which erased data leaves the node's files. See docs/entities-erasure.md.</summary>
+    [Within("30 s", "365 d")]
+    public TimeSpan ErasureDeadline { get; init; } = TimeSpan.FromDays(1);
 }

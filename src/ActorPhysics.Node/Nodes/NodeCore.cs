@@ -20,6 +20,7 @@ using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Hosting.Founding;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Scrubbing;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Outbox;
@@ -149,6 +150,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public ClockWatch ClockWatch => field ??= new ClockWatch(this);
 
+    public Scrubber Scrubber => field ??= new Scrubber(this);
+
     public CapacityMonitor Capacity { get; }
 
     public LogCache LogCache { get; }
@@ -271,6 +274,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         new FoundingConsent(this).Start();
         ClockWatch.Start();
         Archive?.Start();
+        Scrubber.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))

@@ -14,10 +14,13 @@ using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Scrubbing;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -65,6 +68,9 @@ internal sealed record NodePorts(
     /// <summary>The Akka.Persistence plugin that stores the log; null in the standalone host.</summary>
     public string? JournalPlugin { get; init; }
 
+    /// <summary>Null if a database holds the journal, and decides when deleted rows leave its files.</summary>
+    public Func<IJournalScrub>? ScrubJournal { get; init; }
+
     /// <summary>The default of <c>store.dir</c>; null if the node has no local files.</summary>
     public string? StoreFolder { get; init; }
 
@@ -102,6 +108,9 @@ internal interface IEntityHost
     /// <summary>Logs where the entities lie. Call it before the node starts.</summary>
     /// <exception cref="NodeStartException">Their space cannot be created.</exception>
     void AnnounceStorage(NodeCore node);
+
+    /// <inheritdoc cref="ErasureReader"/>
+    ByteString ReadErasures(BackupSections backup, ulong after);
 }
 
 /// <summary>Runs entities beside the shards that this node leads. It lies above the node, because it needs a client. Used on the loop.</summary>

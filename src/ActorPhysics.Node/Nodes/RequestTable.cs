@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Causal;
+using ActorPhysics.Hosting.Scrubbing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using static ActorPhysics.Hosting.Access.AccessPolicy;
@@ -30,6 +31,7 @@ internal static class RequestTable
         new(RequestKind.ChangeMembership, InCluster(Admin), ToReplica(Offer)),
         new(RequestKind.Status, Anywhere(Read), ToNode<StatusOperation>(StatusOperation.TryRead, AnswerStatus), ServesByzantine: true),
         new(RequestKind.Backup, InCluster(Admin), ToNode((node, reply, in request) => node.Backups.Accept(reply, request))),
+        new(RequestKind.Scrub, InCluster(Admin), ToNode(Scrubber.Answer)),
         new(RequestKind.HostReplica, InCluster(Admin), ToNode(TakeOrder)),
         new(RequestKind.DiscardReplica, InCluster(Admin), ToNode<DiscardReplicaOperation>(DiscardReplicaOperation.TryRead, Discard)),
         new(RequestKind.RetireGroup, NoRole, ToNode(TakeOrder)),

@@ -94,6 +94,7 @@ internal sealed class StatusReporter(NodeCore node)
             .Concat(node.FoundingWatch.Problems)
             .Concat(node.ClockWatch.Problems)
             .Concat(node.Archive?.Problems ?? [])
+            .Concat(node.Scrubber.Problems)
             .Concat(node.DeclaredSpaces.Problems)
             .Concat(node.ExpectedShards.Problems)
             .Concat(node.Ports.HostProblem?.Invoke() is { } problem ? [new NodeProblem($"{node.Id}: {problem}", BlocksReadiness: true)] : []);

@@ -64,6 +64,11 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
                 NewId = () => new Guid([.. BitConverter.GetBytes(NextBits()), .. BitConverter.GetBytes(NextBits())]),
                 DisposeLater = closed => pool.Start(new BlockingJob(closed.Dispose, static _ => { }), Loop),
                 BatchBytes = StoreBatchBytes,
+                RunAfter = static (ended, work) =>
+                {
+                    work();
+                    return ended;
+                },
                 Waits = null,
                 IsDiskSlow = () => node.Condition.Slowness > 1,
                 Prefetchers = pool,

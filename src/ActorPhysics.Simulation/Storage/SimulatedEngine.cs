@@ -76,6 +76,7 @@ internal sealed class SimulatedEngine(SimulatedFiles files) : IStoreEngine
         private readonly List<int> _tableFiles = [];
         private readonly List<Row> _unwritten = [];
         private ImmutableSortedSet<Row> _rows = [];
+        private bool _isRewriteDue;
         private bool _isDisposed;
 
         public Database(SimulatedFiles files, string folder, bool isNew)
@@ -117,9 +118,10 @@ internal sealed class SimulatedEngine(SimulatedFiles files) : IStoreEngine
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _files.RequireRoom();
-            if (_unwritten.Count > 0)
+            if (_unwritten.Count > 0 || _isRewriteDue)
             {
-                WriteTableFile(replacesOthers: _tableFiles.Count == MaxTableFiles);
+                WriteTableFile(replacesOthers: _isRewriteDue || _tableFiles.Count == MaxTableFiles);
+                _isRewriteDue = false;
             }
 
             _files.CreateFolder(folder);
@@ -128,7 +130,11 @@ internal sealed class SimulatedEngine(SimulatedFiles files) : IStoreEngine
             _files.SyncFolder(folder);
         }
 
-        public void Rewrite() => throw new NotSupportedException("No simulated state is large enough to be rewritten.");
+        /// <summary>The next checkpoint does the work.</summary>
+        public void Rewrite() => _isRewriteDue = true;
+
+        /// <summary>A pin keeps its rows in memory.</summary>
+        public Func<bool> WatchPins() => static () => false;
 
         public void Dispose() => _isDisposed = true;
 

@@ -10,11 +10,23 @@ internal sealed record ArchiveStatus(LogTime Restorable, string Trouble, bool Ne
 {
     public static ArchiveStatus Unknown { get; } = new(default, "", NeedsAttention: false, LastGap: null);
 
-    public static ArchiveStatus? FromMessage(Protos.ArchiveStatus? status) => status is null ? null : new(
-        new LogTime(status.RestorableMs), status.Trouble, status.NeedsAttention, status.LastGap is { } gap ? ArchiveGap.FromMessage(gap) : null);
+    /// <summary><c>default</c> if none is known.</summary>
+    public LogTime OldestBase { get; init; }
 
-    public Protos.ArchiveStatus ToMessage() =>
-        new() { RestorableMs = Restorable.UnixMilliseconds, Trouble = Trouble, NeedsAttention = NeedsAttention, LastGap = LastGap?.ToMessage() };
+    public static ArchiveStatus? FromMessage(Protos.ArchiveStatus? status) => status is null ? null : new(
+        new LogTime(status.RestorableMs), status.Trouble, status.NeedsAttention, status.LastGap is { } gap ? ArchiveGap.FromMessage(gap) : null)
+    {
+        OldestBase = new LogTime(status.OldestBaseMs),
+    };
+
+    public Protos.ArchiveStatus ToMessage() => new()
+    {
+        RestorableMs = Restorable.UnixMilliseconds,
+        Trouble = Trouble,
+        NeedsAttention = NeedsAttention,
+        LastGap = LastGap?.ToMessage(),
+        OldestBaseMs = OldestBase.UnixMilliseconds,
+    };
 }
 
 /// <summary>The time between two restore points, when that is long or the later one needed a new base.</summary>

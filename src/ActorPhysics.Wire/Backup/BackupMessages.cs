@@ -90,6 +90,8 @@ internal sealed record BackupGroup(
 
     public ulong Build { get; init; }
 
+    public ulong LastErasure { get; init; }
+
     public bool HasLog => Index != LogIndex.Zero;
 
     public LogMark Mark => new(Id, Incarnation, Index, EntryHash);
@@ -158,6 +160,7 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         Digest = group.Digest,
         Lineage = group.Lineage,
         Build = group.Build,
+        LastErasure = group.LastErasure,
     };
 
     private static Protos.BackupManifest.Types.Group ToMessage(BackupGroup group) => new()
@@ -173,6 +176,7 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         Digest = group.Digest,
         Lineage = group.Lineage,
         Build = group.Build,
+        LastErasure = group.LastErasure,
     };
 }
 

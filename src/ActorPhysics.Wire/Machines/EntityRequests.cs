@@ -57,6 +57,15 @@ internal static class EntityRequests
     /// <summary>From this version on, a deletion removes an entity's timers in bounded steps.</summary>
     public const int TimerJobVersion = 10;
 
+    /// <summary>From this version on, an erasure leaves a tombstone and reaches owed work, and an entity can be put back whole.</summary>
+    public const int TombstoneVersion = 11;
+
+    /// <summary>The name of the event that marks a put-back.</summary>
+    public const string PutBackEvent = "$put-back";
+
+    /// <summary>Of a stored effect id.</summary>
+    public const int EffectIdBytes = 48;
+
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
     public const int MaxQuestions = 256;
 
@@ -92,15 +101,16 @@ internal static class EntityRequests
     {
         request = Parse(Requests, encoded);
         bool hasKey = TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
-        bool isCommand = request?.OperationCase is Operation.Commit or Operation.Answer or Operation.Close;
         bool hasStrayFlag = request is { Feed: null } and ({ OmitsStates: true } or { ReadsEvents: true });
-        return request is not null && isQuery != isCommand && !hasStrayFlag && request.OperationCase switch
+        return request is not null && isQuery != IsCommand(request) && !hasStrayFlag && request.OperationCase switch
         {
             Operation.Close => hasKey && request.Close is { Caller: 0, Receipt.IsEmpty: false } && IsValid(request.Close),
             Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
             Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
             Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
-            Operation.Load or Operation.Receipt => hasKey,
+            Operation.Load or Operation.Receipt or Operation.TimersFrom => hasKey,
+            Operation.EraseResult => hasKey && IsInternal(key),
+            Operation.PutBackPage => hasKey && IsValid(request.PutBackPage),
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
             Operation.DetailsBefore => hasKey && request.DetailsBefore >= 0,
             Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
@@ -112,15 +122,33 @@ internal static class EntityRequests
         };
     }
 
+    public static bool IsCommand(EntityRequest request) =>
+        request.OperationCase is Operation.Commit or Operation.Answer or Operation.Close or Operation.EraseResult or Operation.PutBackPage;
+
+    /// <summary>Whether a timer from an export can be put back.</summary>
+    public static bool IsValidInPutBack(TimerRow timer) =>
+        timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime, FirstDue: <= MaxTime }
+        and { Message: not null, Cause.Length: EffectIdBytes, DeadLetter.IsEmpty: true, FormerSetAt: 0 };
+
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
+        if (command is { EraseResult: not null } or { PutBackPage: not null } or { Commit.HasExpectedErasure: true })
+        {
+            return TombstoneVersion;
+        }
+
         int version = command.Close is not null ? SchedulerVersion
             : command.Commit is { OrderedIndexes.Count: > 0 } or { DroppedIndexes.Count: > 0 } ? EventsVersion
             : 1;
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
+            if (NeedsTombstoneVersion(outcome))
+            {
+                return TombstoneVersion;
+            }
+
             int needed = NeedsEventsVersion(outcome) ? EventsVersion
                 : outcome.HasPatch || outcome.Collections.Count > 0 ? PatchVersion
                 : NeedsScheduler(outcome) ? SchedulerVersion
@@ -135,7 +163,7 @@ internal static class EntityRequests
     /// <summary>Null if the bytes are no valid call.</summary>
     public static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>
         Parse(Calls, encoded) is { OperationCase: not EntityCall.OperationOneofCase.None, Trial: not { Message: null } } call
-        && call is { Repair: null } or { Message: not null, Repair.Form: >= 0 and <= JsonTrailer.MaxNumber }
+        && call is { Repair: null } or { Message: not null, Repair: { Form: >= 0 and <= JsonTrailer.MaxNumber, AsOf: < MaxTime } }
         && IsKey(call.Key.Span) && IsValid(call.Origin)
             ? call
             : null;
@@ -159,6 +187,9 @@ internal static class EntityRequests
             return null;
         }
     }
+
+    private static bool NeedsTombstoneVersion(Outcome outcome) => outcome is { CancelsCalls: true } or { PutBack: not null }
+        || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.AfterErasure != 0));
 
     private static bool NeedsEventsVersion(Outcome outcome) =>
         outcome is { Erases: true } or { Events.Count: > 0 }
@@ -204,6 +235,7 @@ internal static class EntityRequests
         IsValid(outcome.Origin)
             && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
         && outcome is not { Erases: true, Deleted: false }
+        && (outcome.PutBack is null || ((outcome.HasState || outcome.HasPatch) && IsValid(outcome.PutBack)))
         && (outcome.Events.Count == 0 || outcome.Events.All(static each => each.Name.Length > 0))
         && (outcome.Collections.Count == 0 || outcome.Collections.All(IsValid))
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
@@ -213,6 +245,11 @@ internal static class EntityRequests
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
         and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0, FormerSetAt: 0 };
+
+    private static bool IsValid(PutBack back) => back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack);
+
+    private static bool IsValid(PutBackPage page) =>
+        page is { Token: not 0, Number: > 0 } && (page.Items is null || IsValid(page.Items)) && page.Timers.All(IsValidInPutBack);
 
     private static bool IsValid(CollectionEdits edits) => edits.Name.Length is > 0 and <= MaxNameBytes
         && edits.Items.All(static item => item.Key is { Length: > 0 and <= MaxNameBytes, Span: not [byte.MaxValue, ..] });
@@ -224,5 +261,6 @@ internal static class EntityRequests
             && (send.Destination.Length > 0 || IsKey(send.Entity.Span))
             && (send.Questions.Count == 0 || (send is { HasEntity: true, Questions.Count: <= MaxQuestions } && send.Questions.All(IsQuestion)));
 
-    private static bool IsQuestion(Send send) => send is { HasEntity: true, WantsAnswer: true, Questions.Count: 0 } && IsValid(send);
+    private static bool IsQuestion(Send send) =>
+        send is { HasEntity: true, WantsAnswer: true, Questions.Count: 0, AfterErasure: 0 } && IsValid(send);
 }

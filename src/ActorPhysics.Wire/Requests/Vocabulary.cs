@@ -47,6 +47,7 @@ public enum RequestKind
     Entity = 70,
     EntitySchemas = 71,
     EntityActivity = 72,
+    Scrub = 73,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

@@ -58,6 +58,7 @@ public sealed class RequestTableTests
         [RequestKind.Relay] = Nodes,
         [RequestKind.ReadClock] = Nodes,
         [RequestKind.Backup] = ClusterAdmin,
+        [RequestKind.Scrub] = ClusterAdmin,
         [RequestKind.History] = GroupReader,
         [RequestKind.Causal] = AnyReader,
         [RequestKind.Byzantine] = AnyReader,

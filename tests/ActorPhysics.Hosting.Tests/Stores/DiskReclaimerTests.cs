@@ -53,6 +53,23 @@ public sealed class DiskReclaimerTests : IDisposable
     }
 
     [Fact]
+    public async Task A_deleted_key_that_was_the_last_of_a_file_leaves_the_manifest_too()
+    {
+        _replica.Store.Put("zelda@example.com"u8, []);
+        _replica.Save(2);
+        _replica.Store.Delete("zelda@example.com"u8);
+        _replica.Save(3);
+
+        await _replica.Database.RewriteAsync();
+        _replica.Store.Put("clock"u8, []);
+        _replica.Save(4);
+
+        _replica.Snapshots.KeepNewest(DiskReplica.Group, DiskReplica.NameOf(4).Replica, count: 1);
+        string kept = _replica.Node.FolderOf(DiskReplica.Group, DiskReplica.NameOf(4).Replica);
+        Assert.DoesNotContain("zelda", await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles(kept, "MANIFEST*", SearchOption.AllDirectories))));
+    }
+
+    [Fact]
     public void A_rewrite_waits_for_room()
     {
         Shrink();

@@ -36,6 +36,11 @@ internal sealed class RowTransit
     /// <summary>The rows that move, whether or not they are hidden yet; null if none do.</summary>
     public HiddenRows? Moving { get; private set; }
 
+    public bool IsIdle => State.Stage == Stage.None;
+
+    /// <summary>Another object after each change of the stage. It decides no state.</summary>
+    public object Revision { get; private set; } = new();
+
     /// <summary>Whether <see cref="Step"/> has work to do.</summary>
     public bool HasJob => !State.JobFrom.IsEmpty;
 
@@ -58,6 +63,7 @@ internal sealed class RowTransit
     public void Enter(Transit state)
     {
         State = state;
+        Revision = new object();
         _counts = null;
         _areCountsChanged = false;
         Attach();

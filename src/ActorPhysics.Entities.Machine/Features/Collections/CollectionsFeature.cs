@@ -9,11 +9,26 @@ internal sealed class CollectionsFeature : Feature
 {
     public override Table[] Tables =>
     [
-        Table.BesideState(EntityTable.Items, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing),
+        Table.WithState(EntityTable.Items),
         Table.BesideState(EntityTable.DroppedCollections, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
     ];
 
     public override void OnDelete(in EntityWrite write) => ItemRows.DropAll(write.Tables, write.Entity, write.Row);
+
+    public override bool IsRemoving(EntityTables tables, ulong clock) => tables.DroppedCollections.Earliest <= clock;
+
+    public override void OnPutBack(in EntityWrite write, PutBack back)
+    {
+        if (back.ReplacesCollections)
+        {
+            OnDelete(write);
+        }
+
+        foreach (CollectionEdits edits in back.Collections)
+        {
+            ItemRows.Apply(write.Tables, write.Context, write.Entity, write.Row, edits);
+        }
+    }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -90,6 +91,20 @@ internal static class ItemRows
         }
 
         return page;
+    }
+
+    public static IEnumerable<Item> ReadAll(EntityTables tables, ByteString entity, CollectionRow collection)
+    {
+        var read = new ReadItems { Collection = collection.Id, Limit = EntityRequests.MaxPageRows };
+        while (Read(tables, entity.Span, read).Items is [.., var last] items)
+        {
+            foreach (Item item in items)
+            {
+                yield return item;
+            }
+
+            read.From = ByteString.CopyFrom([.. last.Key.Span, 0]);
+        }
     }
 
     /// <summary>Deletes a page of the items of dropped collections. A row says where to go on, so that no scan passes the deleted keys.</summary>

@@ -17,11 +17,12 @@ internal sealed class EventsFeature : Feature
     public override void OnErase(in EntityWrite write, ErasureRow rest) =>
         (rest.NextEvent, rest.LastEvent) = EventRows.MarkErased(write.Tables, write.Context, write.Entity);
 
-    public override bool ContinueErasure(EntityTables tables, ReadOnlySpan<byte> entity, ErasureRow rest, ulong clock)
+    public override bool ContinueErasure(in ErasureStep step)
     {
+        ErasureRow rest = step.Rest;
         for (int left = ErasuresFeature.RowsPerStep; left > 0 && rest.NextEvent <= rest.LastEvent; left--)
         {
-            EventRows.Remove(tables, entity, rest.NextEvent++);
+            EventRows.Remove(step.Tables, step.Entity, rest.NextEvent++);
         }
 
         return rest.NextEvent <= rest.LastEvent;

@@ -72,6 +72,8 @@ internal static class FeedErasures
         if (pass.Repeats)
         {
             BeginPass(tables);
+            // The logs of versions without tombstones must give the same catalog as before.
+            tables.Catalog.FeedPass!.Served = tables.Catalog.LastErasure == 0 ? 0 : pass.Through;
         }
     }
 

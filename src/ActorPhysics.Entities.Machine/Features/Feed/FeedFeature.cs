@@ -32,6 +32,8 @@ internal sealed class FeedFeature : Feature
         write.Row.PatchedChanges = 0;
     }
 
+    public override bool IsRemoving(EntityTables tables, ulong clock) => tables.Catalog.FeedPass?.Served < clock;
+
     public override void Expire(in EntityWrite write) => ChangeFeed.Trim(write);
 
     public override ulong NextDue(EntityTables tables) => tables.Catalog.FeedPass is null ? Never : AtOnce;

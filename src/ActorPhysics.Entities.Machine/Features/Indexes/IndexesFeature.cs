@@ -85,6 +85,8 @@ internal sealed class IndexesFeature : Feature
         }
     }
 
+    public override bool IsRemoving(EntityTables tables, ulong clock) => tables.Catalog.Rows.Any(type => type.Indexes.Any(index => index.IsDropped));
+
     public override ulong NextDue(EntityTables tables) => IndexRows.NextToBuild(tables) is null ? Never : AtOnce;
 
     public override void Step(EntityTables tables, in ApplyContext context)

@@ -26,7 +26,8 @@ internal static class DeadLetters
 
         // A forced requeue of its cause may have made it again.
         Remove(tables, key);
-        tables.Put(key, new DeadRow { Item = item, GivenUpAt = now.UnixMilliseconds, Reason = end.Reason, IsInDoubt = end.IsInDoubt });
+        var dead = new DeadRow { Item = item, GivenUpAt = now.UnixMilliseconds, Reason = end.Reason, IsInDoubt = end.IsInDoubt };
+        tables.Put(key, DeadLetterErasures.IsOfErased(tables, key, dead) ? DeadLetterErasures.WithoutData(dead) : dead);
         tables.Queues.Change(item.Queue).Dead++;
     }
 
@@ -52,7 +53,7 @@ internal static class DeadLetters
         foreach (byte[] key in keys)
         {
             DeadRow dead = tables.Find(key, DeadRow.Parser)!;
-            if (!filter.Matches(ToEffect(key, dead)))
+            if (!filter.Matches(ToEffect(key, dead)) || (action != DeadLetterAction.Drop && DeadLetterErasures.IsOfErased(tables, key, dead)))
             {
                 continue;
             }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Text;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -10,7 +11,7 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Stores effect ids, and derives one from its cause, so that the same cause gives the same idempotency keys after a restore.</summary>
 internal static class EffectIds
 {
-    public const int Bytes = 48;
+    public const int Bytes = EntityRequests.EffectIdBytes;
 
     // The ordinal and the incarnation come last. A derived id replaces them, and keeps the entry at which its chain of causes began.
     private const int OrdinalAt = 36;
@@ -50,10 +51,12 @@ internal static class EffectIds
 
     /// <summary>A timer that an earlier version set has only its token, which holds the time of its setting.</summary>
     public static ByteString CauseOf(ReadOnlySpan<byte> entity, TimerRow timer) => timer.Cause.IsEmpty
-        ? Derive(
-            Encode(new EffectId(default, new Coordinate(default, default, default, new LogIndex(timer.Token)), default, 0)),
-            $"{Encoding.UTF8.GetString(entity)}\0{timer.Name}")
+        ? OfClock(timer.Token, $"{Encoding.UTF8.GetString(entity)}\0{timer.Name}")
         : timer.Cause;
+
+    /// <summary>An id for work that has no cause with an id.</summary>
+    public static ByteString OfClock(ulong clock, string label) =>
+        Derive(Encode(new EffectId(default, new Coordinate(default, default, default, new LogIndex(clock)), default, 0)), label);
 
     /// <summary>What the receiver of a message remembers it by.</summary>
     public static ByteString ReceiptOf(OwedItem message) =>

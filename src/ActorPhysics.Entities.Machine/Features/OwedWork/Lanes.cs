@@ -37,6 +37,7 @@ internal sealed class Lanes(EntityTables tables)
         QueueRow queue = tables.Queues.Change(item.Queue);
         item.Number = tables.Tick(context.Time);
         item.Turn = sender is null ? 0 : NextTurn(sender, queue);
+        PutBacksFeature.RenewReceipt(tables, entity, item);
         tables.Queues.Count(item, 1);
 
         byte[] key = OwedKeys.Lane(entity, item);

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -12,14 +13,39 @@ internal sealed class OwedWorkFeature : Feature
     public override Table[] Tables =>
     [
         Table.OfShard(EntityTable.Queues),
-        Staying(EntityTable.Lanes, Remains.Data) with { IsCounted = true },
-        Staying(EntityTable.Followers, Remains.Data) with { IsCounted = true },
-        Staying(EntityTable.Gathers, Remains.Data),
+        Staying(EntityTable.Lanes, Remains.DataUntilDelivered) with { IsCounted = true },
+        Staying(EntityTable.Followers, Remains.DataUntilDelivered) with { IsCounted = true },
+        Staying(EntityTable.Gathers, Remains.DataUntilDelivered),
         Staying(EntityTable.NamedCalls, Remains.RowsWithoutData),
         Staying(EntityTable.Deadlines, Remains.RowsWithoutData).ByTime(),
         Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = static _ => OwedKeys.RankedBytes },
-        Staying(EntityTable.DeadLetters, Remains.Data) with { EntityAt = static _ => 1 + EffectIds.Bytes, IsCounted = true },
+        Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData) with
+        {
+            EntityAt = static _ => 1 + EffectIds.Bytes,
+            IsCounted = true,
+        },
     ];
+
+    public override void OnErase(in EntityWrite write, ErasureRow rest)
+    {
+        if (write.Context.MachineVersion >= EntityRequests.TombstoneVersion)
+        {
+            rest.NextOwed = ErasedWork.StartOf(write.Entity);
+            DeadLetterErasures.OnErased(write.Tables);
+        }
+    }
+
+    public override bool ContinueErasure(in ErasureStep step) => ErasedWork.Continue(step);
+
+    public override bool IsRemoving(EntityTables tables, ulong clock) => tables.Catalog.DeadLetterPass?.Served < clock;
+
+    public override void OnMerge(EntityTables tables, Catalog arriving)
+    {
+        if (arriving.DeadLetterPass is not null)
+        {
+            DeadLetterErasures.BeginPass(tables);
+        }
+    }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
@@ -55,9 +81,13 @@ internal sealed class OwedWorkFeature : Feature
         tables.Queues.ResumeTurns();
     }
 
-    public override ulong NextDue(EntityTables tables) => tables.Deadlines.Earliest;
+    public override ulong NextDue(EntityTables tables) => tables.Catalog.DeadLetterPass is null ? tables.Deadlines.Earliest : AtOnce;
 
-    public override void Step(EntityTables tables, in ApplyContext context) => Sends.EndOverdueCalls(tables, context, TimersFeature.DuePerStep);
+    public override void Step(EntityTables tables, in ApplyContext context)
+    {
+        Sends.EndOverdueCalls(tables, context, TimersFeature.DuePerStep);
+        DeadLetterErasures.Step(tables);
+    }
 
     private static Table Staying(EntityTable id, Remains remains) => Table.BesideState(id, afterDeletion: remains, afterErasure: remains);
 }

@@ -29,6 +29,7 @@ internal static class Questions
         {
             OwedItem item = Sends.ItemOf(context, sender, questions[place], ids);
             item.Call.Message.Context = answers.Call.Message.Context;
+            item.AfterErasure = answers.AfterErasure;
             item.Gather = gather;
             item.GatherPlace = (uint)place;
             tables.Lanes.Add(context, sender.Span, item, row);
@@ -111,6 +112,7 @@ internal static class Questions
         tables.Store.DeleteRange(key, EntityKeys.After(key));
         answers.Since = context.Time.UnixMilliseconds;
         answers.HeadStartMs = HeadStart.Of(tables, question, context.Time);
+        answers.AfterErasure = ErasedWork.MarkOf(tables, entity, question);
         tables.Lanes.Add(context, entity, answers);
     }
 

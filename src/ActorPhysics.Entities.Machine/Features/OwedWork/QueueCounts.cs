@@ -51,6 +51,7 @@ internal sealed class QueueCounts(EntityTables tables)
     {
         QueueRow queue = Change(item.Queue);
         queue.Pending += change;
+        queue.OfErased += item.AfterErasure == 0 ? 0 : change;
 
         ulong second = item.Since / SecondMs;
         int place = 0;
@@ -82,6 +83,7 @@ internal sealed class QueueCounts(EntityTables tables)
             _isChanged = true;
             queue.Pending = 0;
             queue.Dead = 0;
+            queue.OfErased = 0;
             queue.Ages.Clear();
         }
     }
@@ -93,6 +95,7 @@ internal sealed class QueueCounts(EntityTables tables)
             QueueRow queue = Change(added.Name);
             queue.Pending += added.Pending;
             queue.Dead += added.Dead;
+            queue.OfErased += added.OfErased;
             AgeBucket[] ages = [.. queue.Ages.Concat(added.Ages.Clone()).OrderBy(bucket => bucket.From)];
             queue.Ages.Clear();
             Array.ForEach(ages, bucket => Append(queue.Ages, bucket));

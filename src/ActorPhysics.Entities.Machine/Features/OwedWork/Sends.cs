@@ -43,6 +43,7 @@ internal static class Sends
         Deadline = send.Deadline,
         IsUnordered = send.IsUnordered,
         HeadStartMs = ids.HeadStartMs,
+        AfterErasure = send.AfterErasure,
     };
 
     public static void EndOverdueCalls(EntityTables tables, in ApplyContext context, int limit)
@@ -72,6 +73,12 @@ internal static class Sends
     /// <summary>Does what follows from the end of a message or call that has left its lane.</summary>
     public static void Conclude(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
     {
+        item.AfterErasure = ErasedWork.MarkOf(tables, entity, item);
+        if (item.AfterErasure != 0)
+        {
+            Tombstones.NoteRemoval(tables, context);
+        }
+
         if (Questions.IsQuestion(item))
         {
             Questions.Conclude(tables, context, entity, item, end);
@@ -98,6 +105,7 @@ internal static class Sends
             Call = new EntityCall { Key = ByteString.CopyFrom(entity), Message = answer },
             Since = context.Time.UnixMilliseconds,
             HeadStartMs = HeadStart.Of(tables, item, context.Time),
+            AfterErasure = ErasedWork.MarkOf(tables, entity, item),
         });
 
     private static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
@@ -109,7 +117,7 @@ internal static class Sends
     }
 
     /// <summary>This cluster has not attempted a call behind the head of its lane. Of the head, only the leader knows that.</summary>
-    private static void End(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> itemKey, Ending ending)
+    public static void End(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> itemKey, Ending ending)
     {
         byte[] key = OwedKeys.LaneOfItem(itemKey);
         if (Questions.TryTimeOut(tables, context, key, itemKey))

@@ -14,6 +14,8 @@ internal static class Receipts
     public const ulong CallLifetimeMs = 10 * 60_000;
     public const ulong KeyLifetimeMs = 24 * 60 * 60_000;
 
+    public const string ErasedRefusal = "The request was refused, and the reason has been erased.";
+
     // Fewer bytes of old replies stay in an entity's row until its next change.
     private const int SweptFromBytes = 256;
 
@@ -69,7 +71,10 @@ internal static class Receipts
             tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), receipt);
             if (tables.Store.Count > before && receipt.KeptThrough == 0)
             {
-                tables.Sweeps.Add(EntityKeys.Timed(EntityTable.Sweeps, Math.Max(origin.SentAt, now.UnixMilliseconds) + KeyLifetimeMs + 1, entity, origin.Receipt.Span));
+                ulong lifetime = TransactionResults.IsLink(origin.Receipt.Span, context) ? TransactionResults.LinkLifetimeMs : KeyLifetimeMs;
+                ulong expiry = Math.Max(origin.SentAt, now.UnixMilliseconds) + lifetime + 1;
+                tables.Sweeps.Add(EntityKeys.Timed(EntityTable.Sweeps, expiry, entity, origin.Receipt.Span));
+                TransactionResults.NoteStored(tables, context, entity, reply, expiry);
             }
         }
         else if (origin.Caller != 0)
@@ -126,14 +131,18 @@ internal static class Receipts
     }
 
     /// <summary>Deletes what has expired. That turns no commit into a conflict, so it may touch keys that a transaction has locked.</summary>
-    public static void Sweep(EntityTables tables, int limit)
+    /// <returns>How much that was.</returns>
+    public static int Sweep(EntityTables tables, int limit)
     {
-        foreach (byte[] expired in tables.Sweeps.TakeThrough(tables.Horizon, limit))
+        IReadOnlyList<byte[]> taken = tables.Sweeps.TakeThrough(tables.Horizon, limit);
+        foreach (byte[] expired in taken)
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(expired);
             if (EntityKeys.NameOf(expired) is { IsEmpty: false } receipt)
             {
                 tables.Store.Delete(EntityKeys.Owned(EntityTable.Receipts, entity, receipt));
+                // The files keep a transaction's result, and a later erasure finds no link to it.
+                tables.Removals += EntityRequests.IsInternal(entity) ? 1 : 0;
                 continue;
             }
 
@@ -141,6 +150,8 @@ internal static class Receipts
             row.AwaitsSweep = false;
             SaveRow(tables, entity, row);
         }
+
+        return taken.Count;
     }
 
     private static CallerRow? CallerIn(EntityRow row, Origin origin)

@@ -9,7 +9,6 @@ internal sealed class ReceiptsFeature : Feature
 {
     // Each outcome adds at most one row to sweep.
     private const int SweptPerOutcome = 4;
-    private const string ErasedRefusal = "The request was refused, and the reason has been erased.";
 
     public override Table[] Tables =>
     [
@@ -27,24 +26,33 @@ internal sealed class ReceiptsFeature : Feature
         rest.NextReceipt = ByteString.CopyFrom(ReceiptsOf(write.Entity));
     }
 
-    public override bool ContinueErasure(EntityTables tables, ReadOnlySpan<byte> entity, ErasureRow rest, ulong clock)
+    public override bool ContinueErasure(in ErasureStep step)
     {
-        if (!rest.NextReceipt.IsEmpty)
+        if (!step.Rest.NextReceipt.IsEmpty)
         {
-            rest.NextReceipt = EraseReplies(tables, entity, rest.NextReceipt.Span, before: clock);
+            step.Rest.NextReceipt = EraseReplies(step);
         }
 
-        return !rest.NextReceipt.IsEmpty;
+        return !step.Rest.NextReceipt.IsEmpty;
     }
 
     public override void Expire(in EntityWrite write) => Receipts.Sweep(write.Tables, SweptPerOutcome * write.Commit.Outcomes.Count);
 
+    public override void OnMerge(EntityTables tables, Catalog arriving) =>
+        tables.ChangeCatalog().ResultsUntil = Math.Max(tables.Catalog.ResultsUntil, arriving.ResultsUntil);
+
+    public override ulong NextDue(EntityTables tables) => TransactionResults.NextSweep(tables);
+
+    public override void Step(EntityTables tables, in ApplyContext context) => TransactionResults.Sweep(tables, context.Time);
+
     /// <summary>Returns where to go on; empty at the end.</summary>
-    /// <param name="before">The clock of the erasure. Later replies stay.</param>
-    private static ByteString EraseReplies(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> from, ulong before)
+    private static ByteString EraseReplies(in ErasureStep step)
     {
+        EntityTables tables = step.Tables;
+        ulong before = step.Clock;
+        byte[] prefix = ReceiptsOf(step.Entity);
         List<(byte[] Key, Receipt Receipt)> rows = [];
-        StoreCursor cursor = tables.Store.Scan(from, EntityKeys.After(ReceiptsOf(entity)));
+        StoreCursor cursor = tables.Store.Scan(step.Rest.NextReceipt.Span, EntityKeys.After(prefix));
         bool hasMore;
         while ((hasMore = cursor.MoveNext()) && rows.Count < ErasuresFeature.RowsPerStep)
         {
@@ -54,6 +62,11 @@ internal sealed class ReceiptsFeature : Feature
         ByteString next = hasMore ? ByteString.CopyFrom(cursor.Key) : ByteString.Empty;
         foreach ((byte[] key, Receipt receipt) in rows.Where(each => each.Receipt.Clock < before && Receipts.HasData(each.Receipt.Reply)))
         {
+            if (TransactionResults.IsLink(key.AsSpan(prefix.Length), step.Context))
+            {
+                TransactionResults.OrderErasure(step, receipt.Reply.Json);
+            }
+
             receipt.Reply = Erased(receipt.Reply);
             tables.Put(key, receipt);
         }
@@ -62,7 +75,7 @@ internal sealed class ReceiptsFeature : Feature
     }
 
     private static CallReply Erased(CallReply reply) =>
-        new(reply) { Json = ByteString.Empty, Reason = reply.Kind == ReplyKind.Done ? "" : ErasedRefusal, IsErased = true };
+        new(reply) { Json = ByteString.Empty, Reason = reply.Kind == ReplyKind.Done ? "" : Receipts.ErasedRefusal, IsErased = true };
 
     private static byte[] ReceiptsOf(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Receipts, entity, []);
 }

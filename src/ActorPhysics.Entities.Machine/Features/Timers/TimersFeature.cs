@@ -12,8 +12,8 @@ internal sealed class TimersFeature : Feature
 
     public override Table[] Tables =>
     [
-        Table.BesideState(EntityTable.Timers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing) with { IsCounted = true },
-        Table.BesideState(EntityTable.DueTimers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
+        Table.WithState(EntityTable.Timers) with { IsCounted = true },
+        Table.WithState(EntityTable.DueTimers).ByTime(),
         Table.BesideState(EntityTable.TimerCancellations, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
     ];
 
@@ -41,6 +41,18 @@ internal sealed class TimersFeature : Feature
         {
             TimerRows.CancelAll(write.Tables, write.Entity);
         }
+    }
+
+    public override bool IsRemoving(EntityTables tables, ulong clock) => !tables.TimerCancellations.IsEmpty;
+
+    public override void OnPutBack(in EntityWrite write, PutBack back)
+    {
+        if (back.ReplacesTimers)
+        {
+            OnDelete(write);
+        }
+
+        ExportedTimers.PutBack(write.Tables, write.Entity, back.Timers, write.Context.Time);
     }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
 
@@ -58,6 +59,23 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     /// <summary>All nodes word it alike, so that a cluster's health names it once.</summary>
     public IEnumerable<NodeProblem> Problems =>
         Describe() is { } problem ? [new NodeProblem($"continuous backup: {problem}", BlocksReadiness: false) { IsOfArchive = true }] : [];
+
+    /// <summary>
+    /// The point before the oldest base stays too, and has earlier entries. A full base outlasts the retention by half, for its differential ones.
+    /// </summary>
+    public ArchiveReach Reach
+    {
+        get
+        {
+            ArchiveSettings settings = node.Options.Archive;
+            TimeSpan margin = settings.BaseInterval > ArchiveTime.MaxDistance ? settings.BaseInterval : ArchiveTime.MaxDistance;
+            return new ArchiveReach
+            {
+                Begins = Status.OldestBase.MillisecondsSince(new LogTime((ulong)margin.TotalMilliseconds)),
+                KeptMs = (ulong)((settings.Retention * 1.5) + (margin * 2)).TotalMilliseconds,
+            };
+        }
+    }
 
     private GroupId LeadingGroup =>
         node.Options.Config.IsOn ? node.Options.Config.Group : node.Options.Groups.Select(group => group.Id).DefaultIfEmpty().Min();

@@ -199,8 +199,11 @@ internal sealed class Archiver
         try
         {
             LogTime restorable = await AdvanceAsync(cut).ConfigureAwait(false);
-            string? trouble = _claim.Alarm ?? _bases.Trouble ?? _upkeep.Trouble ?? DamageIn(_tail);
-            _status = new ArchiveStatus(restorable, trouble ?? "", NeedsAttention: trouble is not null, _tail?.Gaps.LastOrDefault());
+            string trouble = $"{_claim.Alarm ?? _bases.Trouble ?? _upkeep.Trouble} {DamageIn(_tail)}".Trim();
+            _status = new ArchiveStatus(restorable, trouble, NeedsAttention: trouble.Length > 0, _tail?.Gaps.LastOrDefault())
+            {
+                OldestBase = _tail?.Bases is [BaseName oldest, ..] ? oldest.TakenAt : default,
+            };
             rest = _tail is { HasBase: true } ? rest - Clock.GetElapsedTime(began) : RetryDelay;
         }
         catch (Exception fault) when (ClusterCut.IsTransient(fault))

@@ -21,6 +21,9 @@ internal sealed class LedGroup(ReplicaActor replica)
     private readonly ConfigState? _config = (replica.Machine<IReplicatedStateMachine>() as ConfigMachine)?.State;
     private readonly string[] _partnerSpaces = [.. replica.Transactions?.Prepared.SelectMany(part => part.Parts).Select(anchor => anchor.Space).Except([""]) ?? []];
 
+    private readonly ulong _lastErasure =
+        replica.ReadState(static state => state.Machine is IErasingMachine machine ? Math.Max(1, machine.Erasures.LastErasure) : 0);
+
     public ReplicaActor Replica { get; } = replica;
 
     public static BackupManifest ManifestOf(NodeCore node, IReadOnlyList<LedGroup> groups, SpaceSelection spaces)
@@ -66,6 +69,7 @@ internal sealed class LedGroup(ReplicaActor replica)
             Index = _progress.Applied.Index,
             EntryHash = _entryHash,
             Digest = _progress.Digest.Value,
+            LastErasure = _lastErasure,
             Lineage = Replica.Engine.Stepper.LineageId,
             Build = Replica.Engine.State.Definition.IsBuiltIn ? 0 : StateContent.Of(Replica.Engine.State.Machine).Build,
         };

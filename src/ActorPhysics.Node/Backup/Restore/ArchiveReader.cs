@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Backup;
+using Google.Protobuf;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
 
@@ -14,6 +15,9 @@ internal sealed record RestoreChoice(BaseName Base, ulong Point, BackupManifest 
 {
     /// <summary>What an operator should know of the choice.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
+
+    /// <summary>What was erased after that point, and is not to come back.</summary>
+    public ByteString LaterErasures { get; init; } = ByteString.Empty;
 }
 
 /// <summary>Finds and fetches what an archive has for a time. It only reads, and it blocks. See docs/design/archive.md.</summary>
@@ -34,7 +38,8 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
 
     /// <summary>Finds the latest restore point at or before a time, and reads all that it needs to check it.</summary>
     /// <param name="time">Null for the latest.</param>
-    public RestoreChoice Find(LogTime? time)
+    /// <param name="stopsAtDamage">Whether the last whole point will do if damage follows it.</param>
+    public RestoreChoice Find(LogTime? time, bool stopsAtDamage = false)
     {
         List<BaseName> bases = archive.ListBasesAsync().GetAwaiter().GetResult();
         if (bases.Count == 0)
@@ -69,7 +74,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             obstacle ??= time is { } asked && ArchiveTime.Between(choice.Manifest.TakenAt, asked) > ArchiveTime.MaxDistance
                 ? $"It has no restore point for {ArchiveTime.Text(asked)}: that time is in a gap, or after its end."
                 : null;
-            if (obstacle is null)
+            if (obstacle is null || stopsAtDamage)
             {
                 IEnumerable<string> passed = damage.Select(fault => $"{fault} The base of {ArchiveTime.Text(start.TakenAt)} is used instead.");
                 string[] general = [.. EncryptionWarnings(), .. ClockWarnings(bases, last, time), .. RivalWarnings()];
@@ -95,7 +100,7 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         void Begin(BackupGroup end, LogIndex from)
         {
             begun.Add(end.Id);
-            if (end.Index > from && replayed.Add(end.Id))
+            if ((end.Index > from || (end.HasLog && MayErase(choice, end))) && replayed.Add(end.Id))
             {
                 spool.Append(end.Id, output => output.Write(BackupState.ReplayHeader(end)));
             }
@@ -136,6 +141,12 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             }
         }
 
+        byte[] erasures = BackupState.Frame(new() { LaterErasures = choice.LaterErasures });
+        foreach (BackupGroup group in choice.Manifest.Groups.Where(group => replayed.Contains(group.Id) && MayErase(choice, group)))
+        {
+            spool.Append(group.Id, erasures);
+        }
+
         return reached.Groups.SequenceEqual(choice.Manifest.Groups) ? checks
             : throw new InvalidDataException($"The archive '{archive.Location}' no longer has the restore point that was chosen.");
     }
@@ -161,6 +172,9 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
 
         writer.CompleteAsync().GetAwaiter().GetResult();
     }
+
+    /// <summary>Only the groups of spaces lack a name, and a manifest does not say which of them hold entities.</summary>
+    private static bool MayErase(RestoreChoice choice, BackupGroup group) => !choice.LaterErasures.IsEmpty && group.Name.Length == 0;
 
     private InvalidDataException Refusal(string obstacle, RestoreChoice whole) => new(
         $"The archive '{archive.Location}' cannot restore that time. {obstacle} "

@@ -19,6 +19,9 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
     private RestorePlan? _plan;
     private GroupSpool? _spool;
 
+    /// <summary>Null in a host without entities.</summary>
+    public ErasureReader? ReadErasures { get; init; }
+
     public bool IsPresent => true;
 
     public bool IsHeld => Plan.Held;
@@ -89,6 +92,11 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
             {
                 throw new InvalidDataException($"Another node has begun this restore as the cluster {Plan.Manifest.Cluster}. Start this node again.");
             }
+
+            if (Plan.RestoresErased != request.RestoresErased)
+            {
+                throw new InvalidDataException($"This restore began with another value of RestoreErased. To start over, {HowToStartOver}.");
+            }
         }
     }
 
@@ -134,12 +142,27 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
 
     private static string MarkerOf(NodeId node, GroupId group) => $"restore/imported/{group.Value}-n{node.Value}";
 
+    private static RestoreChoice ChoiceOf(RestorePlan plan) =>
+        new(BaseName.Parse(plan.Base)!.Value, plan.Point, BackupManifest.FromMessage(plan.Manifest)) { LaterErasures = plan.LaterErasures };
+
+    private void AddLaterErasures(RestorePlan plan)
+    {
+        if (ReadErasures is { } read && !plan.RestoresErased)
+        {
+            RestoreChoice choice = Guarded(() => new ErasureSearch(Source, read, () => GroupSpool.In(scratchFolder)).AddTo(ChoiceOf(plan)));
+            plan.LaterErasures = choice.LaterErasures;
+            plan.Warnings.Add(choice.Warnings);
+        }
+    }
+
     private void Decide(RestorePlan own, Action rehearse)
     {
         RestorePlan? decided = null;
         _plan = own;
+        own.RestoresErased = request.RestoresErased;
         try
         {
+            AddLaterErasures(own);
             rehearse();
             decided = Guarded(() => Agreement.Decide(own));
         }
@@ -151,7 +174,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
         finally
         {
             _plan = decided;
-            if (decided?.Base != own.Base || decided.Point != own.Point)
+            if (decided?.Base != own.Base || decided.Point != own.Point || decided.LaterErasures != own.LaterErasures)
             {
                 _spool?.Dispose();
                 _spool = null;
@@ -164,8 +187,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
         var spool = GroupSpool.In(scratchFolder);
         try
         {
-            var choice = new RestoreChoice(BaseName.Parse(Plan.Base)!.Value, Plan.Point, ReadManifest());
-            new ArchiveReader(Source).Fetch(choice, spool).Run();
+            new ArchiveReader(Source).Fetch(ChoiceOf(Plan), spool).Run();
             return spool;
         }
         catch

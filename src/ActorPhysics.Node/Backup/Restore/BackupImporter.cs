@@ -13,8 +13,9 @@ namespace ActorPhysics.Hosting.Backup;
 /// <summary>Gives the founding replicas of a restored cluster their state from <see cref="ClusterSettings.RestoreFrom"/>.</summary>
 internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDisposable
 {
-    private readonly ArchiveRestore? _archive =
-        RestoreRequest.Of(options) is { } request ? new ArchiveRestore(request, ports.DataFolder ?? options.Store.Dir) : null;
+    private readonly ArchiveRestore? _archive = RestoreRequest.Of(options) is { } request
+        ? new(request, ports.DataFolder ?? options.Store.Dir) { ReadErasures = ports.Entities is { } entities ? entities.ReadErasures : null }
+        : null;
     private HostedGroup[] _expected = [];
     private HostedGroup? _rehearsing;
     private UnrecoverableReplicaException? _refusal;

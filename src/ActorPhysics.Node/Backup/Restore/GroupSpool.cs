@@ -43,6 +43,9 @@ internal sealed class GroupSpool(Stream scratch) : IDisposable
         _end = scratch.Position;
     }
 
+    /// <summary>Adds bytes that several groups share.</summary>
+    public void Append(GroupId group, byte[] shared) => Add(group, new Extent([shared], shared.Length));
+
     /// <summary>Adds the group's state in a base to its bytes.</summary>
     public void Append(GroupId group, StoredBase source) => Add(group, new Extent(ReadState(source, group), source.StateBytesOf(group)));
 

@@ -9,9 +9,16 @@ namespace ActorPhysics.Hosting.Backup;
 /// <param name="KeyFile">See <see cref="BackupKeys.Load"/>.</param>
 internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, string Target, string? KeyFile = null)
 {
+    /// <summary>Whether entities that were erased after that time come back too.</summary>
+    public bool RestoresErased { get; init; }
+
     /// <inheritdoc cref="Of(string, string, bool, string, string)"/>
-    public static RestoreRequest? Of(NodeOptions options) =>
-        Of(options.Cluster.RestoreFrom, options.Cluster.RestoreTo, options.Cluster.RestoreHeld, options.Archive.Address, options.Archive.KeyFile);
+    public static RestoreRequest? Of(NodeOptions options)
+    {
+        ClusterSettings cluster = options.Cluster;
+        RestoreRequest? request = Of(cluster.RestoreFrom, cluster.RestoreTo, cluster.RestoreHeld, options.Archive.Address, options.Archive.KeyFile);
+        return request is null ? null : request with { RestoresErased = cluster.RestoreErased };
+    }
 
     /// <returns>Null if the settings ask for no such restore.</returns>
     /// <exception cref="ArgumentException">They contradict each other.</exception>

@@ -14,6 +14,8 @@ internal sealed record Enrol(int Number, string? Email) : IRequest<string>
 
 internal sealed record Forget;
 
+internal sealed record Vouch(string Secret) : IRequest<bool>;
+
 internal sealed record Enrolled(int Number, string Secret);
 
 [OrderedIndex(nameof(Email), IsUnique = true)]
@@ -45,8 +47,18 @@ internal sealed class Member : Entity<MemberState>
         State.Secret = Enrol.SecretOf(enrol.Number);
         State.Changes.Add(enrol.Number);
         this.Record(new Enrolled(enrol.Number, State.Secret));
+        if (Id.StartsWith('m'))
+        {
+            this.Ask<Member>("referee", new Vouch(State.Secret), TimeSpan.FromMinutes(1));
+        }
+
         return State.Secret;
     }
+
+    public bool Handle(Vouch _) => Exists;
+
+    /// <summary>Like most users' handlers, it does not think of an erasure.</summary>
+    public void Handle(Answer<Vouch, bool> answer) => State.Secret = answer.Request.Secret;
 
     public void Handle(Forget _) => this.Erase();
 }

@@ -60,7 +60,8 @@ public sealed class RepairTests
         await Task.WhenAll(ids.Take(50).Append("other").Select(id => entities.Get<Shelf>(id).AskAsync(new Put("damage"))));
 
         string saved = await cluster.SucceedsAsync("entities", "export", "shelf", "--prefix", "x/", "--backup", backup);
-        Assert.Equal(Lines(before).Order(StringComparer.Ordinal), Lines(saved).Order(StringComparer.Ordinal));
+        IEnumerable<string> onlyStates = Lines(saved).Select(line => line.Split(",\"asOf\"")[0] + "}");
+        Assert.Equal(Lines(before).Order(StringComparer.Ordinal), onlyStates.Order(StringComparer.Ordinal));
         string listed = await cluster.SucceedsAsync("entities", "list", "shelf", "--most", "200");
         Assert.Equal(103, Lines(listed).Length);
         Assert.DoesNotContain('\u001b', listed + saved);

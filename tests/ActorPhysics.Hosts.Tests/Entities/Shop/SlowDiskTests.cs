@@ -206,6 +206,8 @@ public sealed class SlowDiskTests
             real.Checkpoint(folder);
         }
 
+        public Func<bool> WatchPins() => real.WatchPins();
+
         public void Rewrite() => real.Rewrite();
 
         public void Dispose() => real.Dispose();

@@ -1,0 +1,127 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Cli.Entities;
+
+/// <summary>
+/// The maps, lists and timers in a line of an export. An item is its stored text in a string, whose white space and numbers no tool for JSON changes.
+/// </summary>
+internal static class EntityContents
+{
+    public const string Collections = "collections";
+    public const string Timers = "timers";
+
+    /// <summary>The two members, each after a comma.</summary>
+    public static string Write(PutBack contents)
+    {
+        var text = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        {
+            json.WriteStartObject();
+            json.WriteStartObject(Collections);
+            foreach (CollectionEdits collection in contents.Collections)
+            {
+                Write(json, collection);
+            }
+
+            json.WriteEndObject();
+            json.WriteStartObject(Timers);
+            foreach (TimerRow timer in contents.Timers)
+            {
+                json.WriteBase64String(timer.Name, new TimerRow(timer) { Name = "" }.ToByteArray());
+            }
+
+            json.WriteEndObject();
+            json.WriteEndObject();
+        }
+
+        return "," + TerminalText.Escape(Encoding.UTF8.GetString(text.WrittenSpan[1..^1]));
+    }
+
+    /// <summary>Null if the line has neither member.</summary>
+    /// <exception cref="FormatException">One is not as an export writes it.</exception>
+    public static PutBack? Read(JsonElement line)
+    {
+        var contents = new PutBack
+        {
+            ReplacesCollections = line.TryGetProperty(Collections, out JsonElement collections),
+            ReplacesTimers = line.TryGetProperty(Timers, out JsonElement timers),
+        };
+        contents.Collections.Add(contents.ReplacesCollections ? ReadEach(collections, Collections, ReadCollection) : []);
+        contents.Timers.Add(contents.ReplacesTimers ? ReadEach(timers, Timers, ReadTimer) : []);
+        return contents.ReplacesCollections || contents.ReplacesTimers ? contents : null;
+    }
+
+    private static void Write(Utf8JsonWriter json, CollectionEdits collection)
+    {
+        if (collection.IsList)
+        {
+            json.WriteStartArray(collection.Name);
+            foreach (Item item in collection.Items)
+            {
+                json.WriteStringValue(item.Value.Span);
+            }
+
+            json.WriteEndArray();
+            return;
+        }
+
+        json.WriteStartObject(collection.Name);
+        foreach (Item item in collection.Items)
+        {
+            json.WriteString(item.Key.Span, item.Value.Span);
+        }
+
+        json.WriteEndObject();
+    }
+
+    private static T[] ReadEach<T>(JsonElement members, string name, Func<JsonProperty, T> read)
+    {
+        try
+        {
+            return [.. members.EnumerateObject().Select(read)];
+        }
+        catch (Exception fault) when (fault is InvalidOperationException or JsonException or FormatException or InvalidProtocolBufferException)
+        {
+            throw new FormatException($"Its '{name}' are not as an export writes them. {fault.Message}", fault);
+        }
+    }
+
+    private static CollectionEdits ReadCollection(JsonProperty member)
+    {
+        bool isList = member.Value.ValueKind == JsonValueKind.Array;
+        IEnumerable<Item> items = isList
+            ? member.Value.EnumerateArray().Select((value, index) => ItemOf(KeyOfIndex(index), value))
+            : member.Value.EnumerateObject().Select(item => ItemOf(ByteString.CopyFromUtf8(Names.Require(item.Name, "item's key")), item.Value));
+        return new CollectionEdits { Name = Names.Require(member.Name, "collection's name"), IsList = isList, Items = { items } };
+    }
+
+    private static ByteString KeyOfIndex(long index)
+    {
+        Span<byte> key = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(key, index);
+        return ByteString.CopyFrom(key);
+    }
+
+    private static Item ItemOf(ByteString key, JsonElement value)
+    {
+        ByteString stored = ByteString.CopyFromUtf8(value.GetString() ?? "");
+        JsonDocument.Parse(stored.Memory, GivenState.JsonOptions with { AllowDuplicateProperties = true }).Dispose();
+        return stored.Length <= EntityType.MaxOutcomeBytes ? new Item { Key = key, Value = stored } : throw new FormatException("An item is too large.");
+    }
+
+    private static TimerRow ReadTimer(JsonProperty member)
+    {
+        TimerRow timer = TimerRow.Parser.WithDiscardUnknownFields(discardUnknownFields: true).ParseFrom(member.Value.GetBytesFromBase64());
+        timer.Name = member.Name;
+        return EntityRequests.IsValidInPutBack(timer) ? timer : throw new FormatException($"The timer '{member.Name}' is incomplete.");
+    }
+}

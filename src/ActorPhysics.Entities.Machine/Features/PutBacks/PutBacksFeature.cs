@@ -1,0 +1,106 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>Takes the pages of a put-back that is too large for one commit, and counts each entity's put-backs. See docs/design/repair.md.</summary>
+internal sealed class PutBacksFeature : Feature
+{
+    // Below this, a receipt's number counts the requeues of its message.
+    private const uint ReceiptsPerPutBack = 1 << 12;
+
+    public override Table[] Tables =>
+        [Table.BesideState(EntityTable.PutBacks, afterDeletion: Remains.RowsWithoutData, afterErasure: Remains.RowsWithoutData)];
+
+    /// <summary>Names the entity's last put-back, whether it is committed or not; 0 if it has none, or was deleted since.</summary>
+    public static ulong TokenOf(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.Token ?? 0;
+
+    /// <summary>A timer that fires again leads to answers with the same ids. The state that was put back has not had those.</summary>
+    public static void RenewReceipt(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
+    {
+        if (tables.Catalog.HasPutBacks && item is { Queue: OwedQueues.Messages, ClosedReceipts: 0, IsInherited: false }
+            && entity.SequenceEqual(item.Call.Key.Span) && Find(tables, entity) is { } row)
+        {
+            item.ClosedReceipts = unchecked(row.Count * ReceiptsPerPutBack);
+        }
+    }
+
+    /// <returns>A conflict if the entity was deleted, or another put-back has begun, since the page before.</returns>
+    public static Verdict Apply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, PutBackPage page)
+    {
+        PutBackRow row = Find(tables, entity) ?? new PutBackRow();
+        if (row.Token != page.Token)
+        {
+            if (page is not { Number: 1, Timers.Count: 0 })
+            {
+                return Verdict.Conflict;
+            }
+
+            Begin(tables, entity, row, page.Token);
+        }
+
+        if (page.Number <= row.Pages)
+        {
+            return Verdict.Done;
+        }
+
+        row.Pages = page.Number;
+        if (page.Items is { } items)
+        {
+            ItemRows.Apply(tables, context, entity, row.Staged ??= new EntityRow(), items);
+        }
+
+        ExportedTimers.PutBack(tables, entity, page.Timers, context.Time);
+        Save(tables, entity, row);
+        tables.Save();
+        return Verdict.Done;
+    }
+
+    public override void OnPutBack(in EntityWrite write, PutBack back)
+    {
+        PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();
+        if (back is { IsStaged: true, ReplacesCollections: true })
+        {
+            write.Row.Collections.Add(row.Staged?.Collections ?? []);
+            row.Staged = null;
+        }
+        else
+        {
+            Begin(write.Tables, write.Entity, row, back.Token);
+        }
+
+        row.Count++;
+        Save(write.Tables, write.Entity, row);
+    }
+
+    public override void OnDelete(in EntityWrite write)
+    {
+        if (Find(write.Tables, write.Entity) is { } row)
+        {
+            Begin(write.Tables, write.Entity, row, token: 0);
+            Save(write.Tables, write.Entity, row);
+        }
+    }
+
+    public override void OnMerge(EntityTables tables, Catalog arriving) => tables.ChangeCatalog().HasPutBacks |= arriving.HasPutBacks;
+
+    private static void Begin(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, ulong token)
+    {
+        ItemRows.DropAll(tables, entity, row.Staged ?? new EntityRow());
+        row.Staged = null;
+        row.Token = token;
+        row.Pages = 0;
+    }
+
+    private static PutBackRow? Find(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        tables.Catalog.HasPutBacks ? tables.Find(KeyOf(entity), PutBackRow.Parser) : null;
+
+    private static void Save(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row)
+    {
+        tables.ChangeCatalog().HasPutBacks = true;
+        tables.Put(KeyOf(entity), row);
+    }
+
+    private static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.PutBacks, .. entity];
+}
