@@ -1,0 +1,125 @@
+using ActorPhysics.Akka;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Entities;
+using ActorPhysics.Testing;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests.Entities.People;
+
+/// <summary>Entities come back from a backup with all that they had.</summary>
+public sealed class PutBackTests
+{
+    private static readonly Place[] Stored = [.. Enum.GetValues<Place>().Where(place => place <= Place.Deletion && place != Place.Email)];
+
+    [Theory]
+    [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public async Task Damaged_entities_come_back_like_their_twins_as_the_dry_run_has_said(Host host)
+    {
+        var random = new Random((Town.Seed * 3) + (int)host);
+        await using Town town = await Town.StartAsync(host);
+        await using Town twins = await Town.StartAsync(Host.Standalone);
+        string[] ids = [.. Enumerable.Range(0, 20).Select(number => $"p{number}")];
+        foreach (string id in ids)
+        {
+            foreach (Place place in random.GetItems(Stored, 8).Append(Place.Email))
+            {
+                string text = place == Place.Email ? id : $"{random.Next(100)}";
+                await Task.WhenAll(town.KeepAsync(id, place, text), twins.KeepAsync(id, place, text));
+            }
+        }
+
+        string file = await town.ExportAsync();
+        string[] damaged = ids[4..];
+        await DamageAsync(town, damaged, random);
+        await new ControlClient(await town.Cluster.ConnectAsync()).SplitIntoAsync("entities", 5);
+
+        Assert.Contains("16 would change, 4 unchanged, 0 refused", await town.Cluster.SucceedsAsync("entities", "import", file, "--force", "--dry-run"));
+        Assert.Contains("16 changed, 4 unchanged, 0 refused", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
+        Assert.Contains("0 changed, 20 unchanged", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
+
+        foreach (string id in ids)
+        {
+            Assert.Equal(await DescribeAsync(twins, id), await DescribeAsync(town, id));
+            int marks = await town.Entities.Events<IPersonEvent>("person").HistoryAsync(id).CountAsync(each => each.Value is WasPutBack { AsOf: not null });
+            Assert.Equal(damaged.Contains(id, StringComparer.Ordinal) ? 1 : 0, marks);
+        }
+
+        string counts = await twins.Cluster.SucceedsAsync("entities", "list");
+        await HostCluster.UntilAsync(async () => await town.Cluster.SucceedsAsync("entities", "list") == counts);
+    }
+
+    [Fact]
+    public async Task A_timer_that_fires_again_calls_under_the_same_key_and_its_entity_gets_the_answer()
+    {
+        await using Town town = await Town.StartAsync(Host.Standalone);
+        town.OpenProvider();
+        await town.Cluster.SucceedsAsync("outbox", "pause", "$timers");
+        await town.Entities.Get<Person>("anna").AskAsync(new PayLater("card"));
+        string file = await town.ExportAsync();
+        await town.Cluster.SucceedsAsync("outbox", "resume", "$timers");
+        await UntilPaidAsync("anna");
+
+        await town.Cluster.SucceedsAsync("entities", "import", file, "--force");
+        await UntilPaidAsync("anna");
+        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file)).Replace("\"anna\"", "\"copy\""));
+        await town.Cluster.SucceedsAsync("entities", "import", file, "--force");
+        await UntilPaidAsync("copy");
+
+        Assert.Equal([2, 1], town.Payments.GroupBy(each => each.Key, StringComparer.Ordinal).Select(same => same.Count()));
+
+        Task UntilPaidAsync(string id) => HostCluster.UntilAsync(async () => await town.NameOfAsync(id) == "paid by card");
+    }
+
+    [Fact]
+    public async Task A_value_that_an_outsider_has_refuses_the_lines_that_depend_on_it_in_the_dry_run_too()
+    {
+        await using Town town = await Town.StartAsync(Host.Standalone);
+        await Task.WhenAll("abcd".Select(id => town.KeepAsync($"{id}", Place.Email, $"{id}")));
+        await town.KeepAsync("a", Place.ManyItems, "line");
+        string file = await town.ExportAsync();
+        foreach (string change in (string[])["a=", "outsider=a", "b=", "a=b", "c=", "d=c", "c=d"])
+        {
+            await town.KeepAsync(change.Split('=')[0], Place.Email, change.Split('=')[1]);
+        }
+
+        CliResult dry = await town.Cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
+        CliResult real = await town.Cluster.RunAsync("entities", "import", file, "--force");
+
+        Assert.Contains("2 would change, 0 unchanged, 2 refused", dry.Output);
+        Assert.Contains("2 changed, 0 unchanged, 2 refused", real.Output);
+        Assert.EndsWith(dry.Errors, real.Errors, StringComparison.Ordinal);
+        Assert.Equal("c", (await town.Entities.States<PersonState>().GetAsync("c"))?.Email);
+    }
+
+    private static async Task DamageAsync(Town town, string[] ids, Random random)
+    {
+        foreach (string id in ids)
+        {
+            foreach (Place place in random.GetItems(Stored, 3).Append(random.GetItems([Place.List, Place.Timer, Place.MapValue], 1)[0]))
+            {
+                await town.KeepAsync(id, place, "damage");
+            }
+        }
+
+        string[] swapping = ids[4..];
+        string[] emails = [.. swapping];
+        random.Shuffle(emails);
+        await Task.WhenAll(swapping.Select(id => town.KeepAsync(id, Place.Email, "")));
+        await Task.WhenAll(swapping.Zip(emails, (id, email) => town.KeepAsync(id, Place.Email, email)));
+        await town.KeepAsync(ids[0], Place.Deletion, "");
+    }
+
+    /// <summary>By the entity's own handler, its indexes and the dashboard's query, none of which a put-back uses.</summary>
+    private static async Task<string> DescribeAsync(Town town, string id)
+    {
+        var query = new EntityRequest { Key = ByteString.CopyFromUtf8($"person/{id}"), DetailsBefore = 0 };
+        var details = EntityDetails.Parser.ParseFrom((await town.Entities.Caller.AskShardAsync(query, CommandLine.Patience, default)).Result.Span);
+        IEnumerable<string> timers = details.Timers.Select(timer => $"{timer.Name} {timer.PeriodMs} {timer.Schedule?.Cron}");
+        IEnumerable<string> holders = (await town.Entities.States<PersonState>().Where(person => person.Email == id).ReadAsync()).Items.Keys;
+        return string.Join('\n', [await town.Entities.Get<Person>(id).AskAsync(new Show()), .. timers, .. holders]);
+    }
+}
