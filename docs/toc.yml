@@ -99,7 +99,9 @@
     - href: design/disk-storage.md
     - href: design/entities.md
     - href: design/escrow.md
+    - href: design/erasure.md
     - href: design/events.md
+    - href: design/repair.md
     - href: design/exploration.md
     - href: design/handlers.md
     - href: design/group-loops.md
