@@ -53,6 +53,30 @@ public sealed class WrongClockTests
         Assert.NotNull(await entities.States<WalletState>().GetAsync("long"));
     }
 
+    [Theory]
+    [BothHosts]
+    public async Task A_node_that_restarts_with_a_wrong_clock_expires_nothing_in_its_single_copies(Host host)
+    {
+        await using HostCluster cluster = new(host, nodes: 2, "groups = [ { id = 2, name = config, machine = config, members = [1] } ]")
+        {
+            Machines = (_, machines) => machines.AddEntity<Wallet>("wallet"),
+            Clocks = node => _clocks[node - 1],
+            Overrides = node => node == 2 ? "actorphysics.node.takes-replicas = off" : "",
+        };
+        await cluster.StartAsync();
+        await cluster.EntitiesOf(1).Get<Wallet>("long").AskAsync(new Expire(AfterMs: 3_600_000));
+        await cluster.KillAsync(1);
+
+        _clocks[0].Error = Year;
+        await cluster.StartAsync(1);
+
+        EntityClient entities = cluster.EntitiesOf(1);
+        await entities.Get<Wallet>("short").AskAsync(new Expire(AfterMs: 1000));
+        await UntilAsync(async () => await entities.States<WalletState>().GetAsync("short") is null);
+        Assert.NotNull(await entities.States<WalletState>().GetAsync("long"));
+        await UntilClockIsAsync(cluster, node: 1, isNamed: true);
+    }
+
     private static IEnumerable<string> Ids(string prefix) => Enumerable.Range(0, 8).Select(number => $"{prefix}{number}");
 
     private static async Task<int> CountLeadersAsync(HostCluster cluster, int node) => (await cluster.StatusAsync(node)).Groups

@@ -29,6 +29,8 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
     private LeadershipHandover? _handover;
     private MonotonicTime _handoverEnd;
 
+    public StartClockCheck StartCheck => field ??= new StartClockCheck(node);
+
     /// <summary>Whether a measured majority contradicts this node's clock.</summary>
     public bool IsOutvoted { get; private set; }
 
@@ -59,9 +61,7 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
         node.Clock.HasOlderPeer = _olderPeers.Count > 0;
         foreach (NodeId peer in node.Clock.Review(connected, node.Directory.Nodes.Length))
         {
-            MonotonicTime askedAt = node.Clock.Steady;
-            node.Requests.AskDirectly(
-                peer, default, RequestKind.ReadClock, [], AnswerTimeout, answer => OnAnswer(peer, askedAt, answer), isCounted: false);
+            Measure(peer);
         }
 
         // A new contradiction may rest on old readings, so it counts only if it outlasts a round of measurements.
@@ -91,6 +91,13 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
 
         _lastTime = now;
         Start();
+    }
+
+    public void Measure(NodeId peer)
+    {
+        MonotonicTime askedAt = node.Clock.Steady;
+        node.Requests.AskDirectly(
+            peer, default, RequestKind.ReadClock, [], AnswerTimeout, answer => OnAnswer(peer, askedAt, answer), isCounted: false);
     }
 
     private void OnAnswer(NodeId peer, MonotonicTime askedAt, PeerAnswer answer)

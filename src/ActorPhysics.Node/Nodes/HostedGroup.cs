@@ -147,7 +147,10 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     public virtual void Start(MonotonicTime? since = null)
     {
         _isStarted = true;
-        Actor?.Start(since);
+        if (Actor is not null)
+        {
+            Node.ClockWatch.StartCheck.Start(Actor, since);
+        }
     }
 
     public abstract void Stop();
@@ -200,7 +203,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         Node.Control?.Settled(Actor);
         if (_isStarted)
         {
-            Actor.Start();
+            Node.ClockWatch.StartCheck.Start(Actor, since: null);
         }
 
         return Actor;

@@ -69,6 +69,7 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
                 return new ClockVerdict(_judge.Standing, _judge.LeadMs, _judge.IsConfirmed(now, _nodes), [.. _judge.Dissenters])
                 {
                     AwaitsProof = _judge.Standing != ClockStanding.Right && !_judge.IsProvenWrong,
+                    HasPeers = _judge.HasPeers,
                 };
             }
         }
@@ -170,6 +171,9 @@ internal readonly record struct ClockVerdict(ClockStanding Standing, long LeadMs
 {
     /// <summary>Whether the own clock is contradicted only by readings that may have arrived late. That is no cause for an alarm.</summary>
     public bool AwaitsProof { get; init; }
+
+    /// <inheritdoc cref="ClockJudge.HasPeers"/>
+    public bool HasPeers { get; init; }
 
     public long ReportedLeadMs => AwaitsProof ? 0 : LeadMs;
 }

@@ -41,6 +41,9 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
     /// <summary>By how much the own clock is ahead of the others, or of the time before its jump. Negative if it is behind.</summary>
     public long LeadMs { get; private set; }
 
+    /// <summary>Whether the clock of any other node is known.</summary>
+    public bool HasPeers => _peers.Count > 0;
+
     /// <summary>The peers whose clocks are further from the node's time than the bound allows.</summary>
     public IEnumerable<NodeId> Dissenters => _peers.Where(peer => !IsNearUsed(peer.Value.OffsetMs)).Select(peer => peer.Key);
 

@@ -76,6 +76,14 @@ public sealed class WorldKindsTests
         Assert.True(result.Counts.FaultKinds["Split"] > 0);
     }
 
+    [Fact]
+    public void A_single_copy_fires_no_timer_early_when_its_node_restarts_cut_off_and_with_a_clock_that_is_ahead()
+    {
+        SimulationResult result = SpaceRun.Execute(WorldSwarm.Draw(792000165)).Outcome;
+
+        Assert.True(result.IsClean, $"{result.Diagnosis}");
+    }
+
     /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
     private static SimulationResult Run(Func<SpacePlan, bool> fits, bool withoutFaults = false)
     {
