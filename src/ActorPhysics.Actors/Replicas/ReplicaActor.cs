@@ -393,6 +393,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             case FoundingAllowedMail:
                 _engine.Step(new FoundingAllowed(Loop.Now));
                 break;
+            case GroupFoundMail found:
+                _transport.TrySend(found.Holder, _engine.Stepper.InquiryForAnyMember());
+                break;
             case SnapshotMail snapshot:
                 _engine.Step(snapshot.Input);
                 break;

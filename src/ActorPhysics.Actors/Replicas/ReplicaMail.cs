@@ -59,6 +59,12 @@ internal sealed class ReplacementMail(ReplicaId lost, ReplicaId replacement) : R
 /// <inheritdoc cref="FoundingAllowed"/>
 internal sealed class FoundingAllowedMail : ReplicaMail;
 
+/// <summary>Tells an empty founder that its group runs on another node, which can prove that the founder is lost or removed.</summary>
+internal sealed class GroupFoundMail(NodeId holder) : ReplicaMail
+{
+    public NodeId Holder { get; } = holder;
+}
+
 /// <summary>Something waits at the door.</summary>
 internal sealed class DoorMail : ReplicaMail
 {

@@ -24,16 +24,16 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
     // Discovery cannot say that its list is complete, so the running nodes get this long to make themselves known.
     private static readonly TimeSpan DiscoveryWait = TimeSpan.FromSeconds(15);
 
+    // Groups whose entries were seen on another node. That node may stop, and it shows no replica while it is being recovered.
+    private readonly HashSet<GroupId> _foundElsewhere = [];
     private MonotonicTime _startedAt;
 
     private IEnumerable<HostedGroup> Unfounded => node.Replicas.All.Where(group =>
         group is { Settings.Options.NeedsFoundingConsent: true, RetiredBecause: null, Actor: null or { Boundaries.Appended.Value: 0 } });
 
-    /// <summary>The config group grows by itself, so its founders always ask.</summary>
-    public static bool AppliesTo(GroupOrigin group, NodeOptions options, bool needsAllFounders) =>
-        (needsAllFounders || group.Id == options.Config.Group)
-        && group is { Recovery: null, Founding.Members.Length: < Growth.Copies }
-        && (options.Cluster.Discovery is not null || options.Cluster.Nodes.Any(listed => group.FounderOn(listed.Id).IsNone));
+    public static bool AppliesTo(GroupOrigin group, ClusterSettings cluster) =>
+        group is { Charter: null, Recovery: null, Founding.Members.Length: < Growth.Copies }
+        && (cluster.Discovery is not null || cluster.Nodes.Any(listed => group.FounderOn(listed.Id).IsNone));
 
     public void Start()
     {
@@ -52,9 +52,19 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
         TimeSpan askedAfter = node.Loop.Now.Since(_startedAt);
         PeerSurvey.Ask(node, [.. node.Directory.Others], group: default, answers =>
         {
-            foreach (HostedGroup group in Unfounded.Where(group => Stands(group) && MayFound(group, answers, askedAfter)))
+            foreach (HostedGroup group in Unfounded.Where(Stands))
             {
-                group.Actor!.Signal(new FoundingAllowedMail());
+                // A sole founder knows no member that it could ask, and would wait for good if the group has left its node.
+                foreach (NodeStatus holder in answers.Where(status => HasEntriesOf(group.Origin, status)))
+                {
+                    _foundElsewhere.Add(group.Id);
+                    group.Actor!.Signal(new GroupFoundMail(holder.Node));
+                }
+
+                if (!_foundElsewhere.Contains(group.Id) && MayFound(group, answers, askedAfter))
+                {
+                    group.Actor!.Signal(new FoundingAllowedMail());
+                }
             }
 
             AskLater();
@@ -62,6 +72,10 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
     }
 
     private static bool Stands(HostedGroup group) => group.Actor is { IsStopped: false, Role: LineRole.PreCandidate };
+
+    private static bool HasEntriesOf(GroupOrigin group, NodeStatus status) => status.Groups
+        .Where(hosted => hosted.Group == group.Id && hosted.Incarnation == group.Founding.Incarnation)
+        .Any(hosted => hosted.Replicas.Any(replica => replica is { IsLocal: true, Appended.Value: > 0 }));
 
     /// <summary>A node that has only shards names the founding of the config group that placed them.</summary>
     private static IEnumerable<GroupIncarnation> IncarnationsOf(GroupId group, NodeStatus status) =>

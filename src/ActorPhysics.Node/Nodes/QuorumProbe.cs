@@ -82,6 +82,12 @@ internal sealed class QuorumProbe(INodeRequests requests, NodeDirectory director
         ReplicaId[] present = [.. members.Select(member => member.Replica)];
         foreach ((ReplicaId candidate, LogPosition tail, GroupConfiguration configuration) in members)
         {
+            // An empty founder goes by the founding configuration. Its election would begin a second group, and not continue the survivor's.
+            if (tail.Index == LogIndex.Zero && survivor.Tail.Index > LogIndex.Zero)
+            {
+                continue;
+            }
+
             QuorumSystem quorums = configuration.Quorums;
             ReplicaId[] willing = [.. members.Where(member => member.Tail <= tail).Select(member => member.Replica)];
             if (configuration.MayLead(candidate) && quorums.IsElectionQuorum(quorums.SetOf(willing)) && quorums.IsCommitQuorum(quorums.SetOf(present)))

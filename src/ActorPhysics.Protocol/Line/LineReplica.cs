@@ -134,6 +134,9 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>Whether this run or an earlier one has admitted a message of the member.</summary>
     internal bool HasHeard(ReplicaId peer) => _gateway.HasHeard(peer);
 
+    /// <summary>Asks what became of this replica. It is addressed to no other one, so whichever runs on the receiving node answers.</summary>
+    internal MembershipInquiry InquiryForAnyMember() => new(_state.EnvelopeTo(_state.Self));
+
     /// <summary>Handles one input; what it asks of the world is appended to <paramref name="effects"/>, in order.</summary>
     /// <exception cref="InvariantViolationException">The replica must be stopped; its journal tells what happened.</exception>
     public void Step(LineInput input, List<LineEffect> effects)

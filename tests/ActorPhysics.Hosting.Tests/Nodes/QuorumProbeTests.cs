@@ -64,6 +64,14 @@ public sealed class QuorumProbeTests
         Assert.NotNull(QuorumProbe.WhyItGoesOn(survivor, [.. others.Select(other => other with { Configuration = Configuration })]));
     }
 
+    [Fact]
+    public void An_empty_founder_that_is_a_quorum_by_itself_does_not_save_the_group()
+    {
+        GroupConfiguration founding = With(QuorumSystem.Majority(new ReplicaId(9)), [Member(9, MemberRole.Voter)]);
+
+        Assert.Null(QuorumProbe.WhyItGoesOn(Survivor, [Answer(9, ReplicaRole.PreCandidate, 0, 0) with { Configuration = founding }]));
+    }
+
     private static GroupStatus Answer(ulong replica, ReplicaRole role, ulong epoch, ulong index) => new(
         Configuration.Group, Configuration.Incarnation, "main", default, default, ReplicaId.None, default, "",
         [
