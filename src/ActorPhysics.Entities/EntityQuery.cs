@@ -1,28 +1,26 @@
-using System.Buffers.Text;
-using System.IO.Hashing;
 using System.Linq.Expressions;
-using System.Text;
-using ActorPhysics.Entities.Context;
+using System.Numerics;
 using ActorPhysics.Entities.Queries;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>A query that an <see cref="OrderedIndexAttribute"/> answers. It is immutable. See docs/entities-queries.md.</summary>
+/// <summary>A query that indexes or an explicit scan answer. It is immutable. See docs/entities-queries.md.</summary>
 public sealed class EntityQuery<TState>
     where TState : class
 {
     private readonly EntityStates<TState> _states;
-    private readonly Condition[] _conditions;
+    private readonly Filter _filter;
+    private readonly ScanSettings<TState>? _scan;
     private readonly string? _order;
     private readonly bool _isDescending;
 
-    internal EntityQuery(EntityStates<TState> states, Condition[] conditions, string? order = null, bool isDescending = false)
+    internal EntityQuery(
+        EntityStates<TState> states, Filter filter, ScanSettings<TState>? scan = null, string? order = null, bool isDescending = false)
     {
         _states = states;
-        _conditions = conditions;
+        _filter = filter;
+        _scan = scan;
         _order = order;
         _isDescending = isDescending;
     }
@@ -31,15 +29,30 @@ public sealed class EntityQuery<TState>
     public EntityQuery<TState> Where(Expression<Func<TState, bool>> filter)
     {
         ArgumentNullException.ThrowIfNull(filter);
-        return new(_states, [.. _conditions, .. Conditions.In(filter.Body)], _order, _isDescending);
+        return new(_states, _filter.And(FilterParser.Parse(filter.Body)), _scan, _order, _isDescending);
+    }
+
+    /// <summary>Tests each state that the rest of the query selects with a condition that needs no index.</summary>
+    /// <param name="filter">Any code. It runs in this process, when the query is read.</param>
+    /// <param name="statesPerSecond">How many states the shards send in a second, together. At least 1.</param>
+    /// <param name="progress">Is told after each batch.</param>
+    /// <exception cref="InvalidOperationException">The query has a scan already.</exception>
+    public EntityQuery<TState> Scan(
+        Func<TState, bool> filter, int statesPerSecond = ScanSettings<TState>.DefaultStatesPerSecond, IProgress<ScanProgress>? progress = null)
+    {
+        ArgumentNullException.ThrowIfNull(filter);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(statesPerSecond);
+        return _scan is null
+            ? new(_states, _filter, new ScanSettings<TState>(filter, statesPerSecond, progress), _order, _isDescending)
+            : throw new InvalidOperationException("A query has one scan. Join the conditions by &&.");
     }
 
     /// <inheritdoc cref="EntityStates{TState}.OrderBy"/>
-    public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) => new(_states, _conditions, NameOf(member));
+    public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) => new(_states, _filter, _scan, NameOf(member));
 
     /// <inheritdoc cref="EntityStates{TState}.OrderByDescending"/>
     public EntityQuery<TState> OrderByDescending(Expression<Func<TState, object?>> member) =>
-        new(_states, _conditions, NameOf(member), isDescending: true);
+        new(_states, _filter, _scan, NameOf(member), isDescending: true);
 
     /// <summary>Reads one page, in the query's order. It has every change that was acknowledged before it was asked for.</summary>
     /// <param name="page">Null for the first page, then <see cref="EntityPage{TState}.Next"/>.</param>
@@ -48,59 +61,84 @@ public sealed class EntityQuery<TState>
     public async Task<EntityPage<TState>> ReadAsync(string? page = null, int limit = 100, CancellationToken cancellation = default)
     {
         EntityStates<TState>.RequirePageSize(limit);
-        QueryPlan plan = Plan();
-        byte[] mark = MarkOf(plan);
-        if (!string.IsNullOrEmpty(page))
-        {
-            byte[] token = Base64Url.IsValid(page) ? Base64Url.DecodeFromChars(page) : [];
-            plan = token.Length > mark.Length && token.Length < EntityRequests.MaxPositionBytes && token.AsSpan().StartsWith(mark)
-                ? plan.After(ByteString.CopyFrom(token.AsSpan(mark.Length)))
-                : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this query.");
-        }
-
-        (List<EntityRow> rows, ByteString? next) = await ReadAllowedAsync(plan, limit, cancellation).ConfigureAwait(false);
-        return new EntityPage<TState>(_states.ReadAll(rows), next is null ? null : Base64Url.EncodeToString([.. mark, .. next.Span]));
+        QueryUnion union = Plan();
+        ByteString after = string.IsNullOrEmpty(page) ? ByteString.Empty : union.PlaceIn(page);
+        return await NewReader(union).ReadPageAsync(after, limit, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Counts the matches, at a cost that follows their number. It reads no state.</summary>
+    /// <summary>Yields each match with its id, in the query's order. The client's timeout applies to each batch, not to the whole.</summary>
+    /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
+    public IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync(CancellationToken cancellation = default) =>
+        NewReader(Plan()).ReadAllAsync(cancellation);
+
+    /// <summary>Counts the matches, at a cost that follows their number. It reads no state where the rows of ordered indexes suffice.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public async Task<long> CountAsync(CancellationToken cancellation = default)
     {
-        QueryPlan plan = Plan();
+        QueryUnion union = Plan();
+        if (_scan is not null || union.FindCountableRanges() is not { } ranges)
+        {
+            return await NewReader(union).ReadAllAsync(cancellation).LongCountAsync(cancellation).ConfigureAwait(false);
+        }
+
         OrderedSearch search = await _states.NewSearchAsync(_states.NewGate(), cancellation).ConfigureAwait(false);
-        return await search.CountAsync(plan, cancellation).ConfigureAwait(false);
+        long count = 0;
+        foreach (QueryPlan range in ranges)
+        {
+            count += await search.CountAsync(range, cancellation).ConfigureAwait(false);
+        }
+
+        return count;
+    }
+
+    /// <summary>Reads all matches and adds up a value of each. The sum of none is zero.</summary>
+    /// <exception cref="OverflowException">The sum does not fit its type.</exception>
+    public async Task<T> SumAsync<T>(Func<TState, T> value, CancellationToken cancellation = default)
+        where T : INumberBase<T> =>
+        await ReadValuesAsync(value, cancellation).AggregateAsync(T.Zero, (sum, next) => checked(sum + next), cancellation).ConfigureAwait(false);
+
+    /// <summary>Reads all matches and returns their least value, as LINQ does: it skips nulls, and returns null if there is no value.</summary>
+    /// <exception cref="InvalidOperationException">Nothing matches, and <typeparamref name="T"/> cannot be null.</exception>
+    public async Task<T?> MinAsync<T>(Func<TState, T> value, CancellationToken cancellation = default) =>
+        await ReadValuesAsync(value, cancellation).MinAsync(comparer: null, cancellation).ConfigureAwait(false);
+
+    /// <summary>Reads all matches and returns their greatest value, as LINQ does: it skips nulls, and returns null if there is no value.</summary>
+    /// <inheritdoc cref="MinAsync"/>
+    public async Task<T?> MaxAsync<T>(Func<TState, T> value, CancellationToken cancellation = default) =>
+        await ReadValuesAsync(value, cancellation).MaxAsync(comparer: null, cancellation).ConfigureAwait(false);
+
+    /// <summary>Reads all matches and counts them by group. A group without a match is absent.</summary>
+    /// <exception cref="InvalidOperationException">A key is null, or there are more than 10,000 groups.</exception>
+    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(Func<TState, TKey> key, CancellationToken cancellation = default)
+        where TKey : notnull => SumByAsync(key, static _ => 1L, cancellation);
+
+    /// <summary>Reads all matches and adds up a value by group. A group without a match is absent.</summary>
+    /// <exception cref="InvalidOperationException">A key is null, or there are more than 10,000 groups.</exception>
+    /// <exception cref="OverflowException">A sum does not fit its type.</exception>
+    public async Task<IReadOnlyDictionary<TKey, T>> SumByAsync<TKey, T>(
+        Func<TState, TKey> key, Func<TState, T> value, CancellationToken cancellation = default)
+        where TKey : notnull
+        where T : INumberBase<T>
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentNullException.ThrowIfNull(value);
+        return await GroupSums.AddAsync(ReadAllAsync(cancellation), key, value).ConfigureAwait(false);
     }
 
     private static string NameOf(Expression<Func<TState, object?>> member)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return Conditions.MemberIn(member.Body)
+        return Operands.MemberIn(member.Body)?.Name
             ?? throw new ArgumentException($"{member.Body} is no member of {typeof(TState).Name}.", nameof(member));
     }
 
-    /// <summary>The bounds are no part of it, since one such as "an hour ago" moves between pages.</summary>
-    private static byte[] MarkOf(QueryPlan plan) =>
-        XxHash32.Hash([.. Encoding.UTF8.GetBytes($"{plan.Index.StoredName} {plan.Range.IsDescending}"), .. plan.EqualValues]);
-
-    /// <summary>A token holds the values and the id of a row, so a page that has passed hidden rows ends at one that the caller has seen.</summary>
-    private async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAllowedAsync(QueryPlan plan, int limit, CancellationToken cancellation)
+    private IAsyncEnumerable<T> ReadValuesAsync<T>(Func<TState, T> value, CancellationToken cancellation)
     {
-        ReadGate gate = _states.NewGate();
-        OrderedSearch search = await _states.NewSearchAsync(gate, cancellation).ConfigureAwait(false);
-        (List<EntityRow> rows, ByteString? next) = await search.ReadAsync(plan, limit, cancellation).ConfigureAwait(false);
-        if (!gate.HasHidden)
-        {
-            return (rows, next);
-        }
-
-        while (next is not null && rows.Count < limit)
-        {
-            (List<EntityRow> more, next) = await search.ReadAsync(plan.After(next), EntityRequests.MaxPageRows, cancellation).ConfigureAwait(false);
-            rows = [.. rows.UnionBy(more, row => row.Key)];
-        }
-
-        return next is null && rows.Count <= limit ? (rows, null) : (rows[..limit], rows[limit - 1].Position);
+        ArgumentNullException.ThrowIfNull(value);
+        return ReadAllAsync(cancellation).Select(item => value(item.Value));
     }
 
-    private QueryPlan Plan() => QueryPlan.For(_states.Type, _conditions, _order, _isDescending);
+    private QueryReader<TState> NewReader(QueryUnion union) => new(_states, union, _scan, _states.NewGate());
+
+    private QueryUnion Plan() => new QueryPlanner(_states.Type, _order, _isDescending, mayScan: _scan is not null).Plan(_filter);
 }

@@ -18,7 +18,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>One page of entities.</summary>
 /// <param name="Items">The states by id, in the order of the query, or else of the ids' UTF-8 bytes.</param>
-/// <param name="Next">The token of the next page; null on the last. A page before the last may be short.</param>
+/// <param name="Next">The token of the next page; null on the last. A page before the last may be short, or even empty.</param>
 public sealed record EntityPage<TState>(IReadOnlyDictionary<string, TState> Items, string? Next);
 
 /// <summary>A committed state of an entity.</summary>
@@ -43,6 +43,8 @@ public sealed class EntityStates<TState>
     }
 
     internal EntityType Type => _type;
+
+    internal EntityCaller Caller => _entities.Caller;
 
     /// <summary>Whether the caller has asked to skip unreadable states.</summary>
     internal bool SkipsUnreadable => _onUnreadable is not null;
@@ -92,19 +94,26 @@ public sealed class EntityStates<TState>
         return ReadAsync(search.ScanOf(_type.Prefix), search, page, limit, asOfOneMoment, cancellation);
     }
 
-    /// <summary>Begins a query that an <see cref="OrderedIndexAttribute"/> answers.</summary>
+    /// <summary>Begins a query that an <see cref="OrderedIndexAttribute"/> or <see cref="IndexedAttribute"/> answers.</summary>
     /// <param name="filter">
-    /// Compares members with values by ==, &lt;, &lt;=, &gt; or &gt;=, joined by &amp;&amp;. The values are computed now.
+    /// Compares members with values by ==, !=, &lt;, &lt;=, &gt;, &gt;=, StartsWith, string.CompareOrdinal or Contains, joined by &amp;&amp; or ||.
+    /// The values are computed now.
     /// </param>
     /// <exception cref="ArgumentException">The filter has another form.</exception>
-    public EntityQuery<TState> Where(Expression<Func<TState, bool>> filter) => new EntityQuery<TState>(this, []).Where(filter);
+    public EntityQuery<TState> Where(Expression<Func<TState, bool>> filter) => new EntityQuery<TState>(this, Filter.All).Where(filter);
+
+    /// <summary>Begins a query that needs no index, because it reads every state of the type, at a set pace.</summary>
+    /// <inheritdoc cref="EntityQuery{TState}.Scan" path="/param"/>
+    public EntityQuery<TState> Scan(
+        Func<TState, bool> filter, int statesPerSecond = ScanSettings<TState>.DefaultStatesPerSecond, IProgress<ScanProgress>? progress = null) =>
+        new EntityQuery<TState>(this, Filter.All).Scan(filter, statesPerSecond, progress);
 
     /// <summary>Orders by a member of an <see cref="OrderedIndexAttribute"/>. Null comes first.</summary>
-    public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) => new EntityQuery<TState>(this, []).OrderBy(member);
+    public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) => new EntityQuery<TState>(this, Filter.All).OrderBy(member);
 
     /// <summary>Orders by a member of an <see cref="OrderedIndexAttribute"/>, from the highest value down. Null comes last.</summary>
     public EntityQuery<TState> OrderByDescending(Expression<Func<TState, object?>> member) =>
-        new EntityQuery<TState>(this, []).OrderByDescending(member);
+        new EntityQuery<TState>(this, Filter.All).OrderByDescending(member);
 
     /// <summary>
     /// Has the shards remove the indexes of this type that this build does not declare, and returns their members. Call it once no other build runs,
@@ -176,13 +185,6 @@ public sealed class EntityStates<TState>
         }
     }
 
-    internal OrderedDictionary<string, TState> ReadAll(List<EntityRow> rows)
-    {
-        var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
-        Fill(items, rows, search: null, limit: int.MaxValue);
-        return items;
-    }
-
     private static byte[] ParseToken(string page, ByteString prefix)
     {
         byte[] token = Base64Url.IsValid(page) ? Base64Url.DecodeFromChars(page) : [];
@@ -194,7 +196,7 @@ public sealed class EntityStates<TState>
     private ByteString PrefixOf(string prefix) => prefix == "" ? _type.Prefix : _type.KeyOf(prefix);
 
     /// <summary>Null if the state is unreadable, and the caller has asked to skip it.</summary>
-    private TState? TryRead(ByteString key, ByteString stored, IndexSearch? search = null)
+    internal TState? TryRead(ByteString key, ByteString stored, IndexSearch? search = null)
     {
         try
         {

@@ -23,6 +23,9 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     /// <summary>What the shards have answered last.</summary>
     public (KeyRange Range, ScanPage Page)[] LastPages { get; private set; } = [];
 
+    /// <summary>All rows that the shards have sent, also the hidden ones and those beyond a page's end.</summary>
+    public long RowsReceived { get; private set; }
+
     public bool IsOutOfTime => _deadline.Remaining is var left && left != Timeout.InfiniteTimeSpan && left < IndexPause;
 
     /// <inheritdoc cref="JoinAsync"/>
@@ -79,6 +82,7 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
             (KeyRange Range, ScanPage Page)[] pages = [.. answers.Select(each => (each.Range, ScanPage.Parser.ParseFrom(each.Reply.Result.Span)))];
             if (!Array.Exists(pages, each => each.Page.IsIndexIncomplete))
             {
+                RowsReceived += pages.Sum(each => each.Page.Rows.Count + each.Page.Outdated.Count);
                 return LastPages = pages;
             }
 

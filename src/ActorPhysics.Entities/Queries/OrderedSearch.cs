@@ -22,10 +22,13 @@ internal sealed class OrderedSearch(
 {
     private readonly EntityScan _shards = new(caller, timeout, gate);
 
+    /// <summary>Reads under this search's timeout and read filters.</summary>
+    public EntityScan Shards => _shards;
+
     /// <summary>The time of each shard's log when it was read last.</summary>
     public (KeyRange Range, ulong Time)[] ShardTimes => Array.ConvertAll(_shards.LastPages, each => (each.Range, each.Page.Time));
 
-    /// <summary>Returns the first rows, and the position after which the next page begins; null on the last page.</summary>
+    /// <summary>Returns the first rows of each shard, merged, and the position after which the next page begins; null on the last page.</summary>
     public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(QueryPlan plan, int limit, CancellationToken cancellation)
     {
         // Most rows under the key of null are no match for an unkeyed value.
@@ -34,7 +37,7 @@ internal sealed class OrderedSearch(
         {
             if (rows.Count > 0 || next is null || !plan.Equal.Any(value => value.IsAmbiguous))
             {
-                return rows.Count > limit ? (rows[..limit], rows[limit - 1].Position) : (rows, next);
+                return (rows, next);
             }
 
             RequireTime(goesOn: true, $"The query by {plan.Index} ran out of time among the states in which a member is null or has no order.");
@@ -53,7 +56,7 @@ internal sealed class OrderedSearch(
         for (QueryPlan? rest = values; rest is not null && others.Count < Wanted;)
         {
             (List<EntityRow> rows, ByteString? next) = await ReadAsync(rest, Wanted + 1, cancellation).ConfigureAwait(false);
-            others.AddRange(rows.Where(row => row.Key != entity));
+            others.AddRange(rows.Where(row => row.Key != entity).Take(Wanted + 1));
             rest = next is null ? null : rest.After(next);
         }
 
@@ -92,10 +95,25 @@ internal sealed class OrderedSearch(
 
         ByteString[] marked =
             [.. ranges.Stamps.Where(row => row.Has(UnkeyedValues.Mark) && plan.Index.Trusts(row)).Select(row => row.Stamp).Distinct()];
-        if (plan.Range.OmitsStates && plan.Equal.Any(value => value.UnkeyedJson is not null || (value.IsAmbiguous && marked.Length > 0)))
+        bool mayLackMarks = ranges.Stamps.Any(row => plan.Index.Trusts(row) && !row.Fits(UnkeyedValues.AreMarked));
+        bool mayHaveUnkeyed = marked.Length > 0 || mayLackMarks;
+        if (plan.Range.OmitsStates && plan.Equal.Any(value => value.UnkeyedJson is not null || (value.IsAmbiguous && mayHaveUnkeyed)))
         {
             QueryPlan withStates = plan with { Range = new PositionRange(plan.Range) { OmitsStates = false } };
             return await TryReadIndexAsync(withStates, limit, cancellation).ConfigureAwait(false);
+        }
+
+        if (plan is { TextBounds: not [], UnkeyedRange: { } ofNull } && mayLackMarks)
+        {
+            // Until the sweep has marked the states of release 0.4.0, any row under null may be a match.
+            var nulls = new IndexRanges(_shards, type.Prefix, plan with { Range = ofNull }, EntityRequests.MaxPageRows, cancellation);
+            await nulls.ReadAsync().ConfigureAwait(false);
+            if (!nulls.AreComplete)
+            {
+                return null;
+            }
+
+            ranges.Pages.AddRange(nulls.Pages);
         }
 
         foreach (ByteString stamp in plan.UnkeyedRange is null ? [] : marked)

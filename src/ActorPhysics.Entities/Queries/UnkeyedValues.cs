@@ -31,6 +31,9 @@ internal static class UnkeyedValues
         _ => null,
     };
 
+    /// <summary>The string whose JSON <see cref="JsonIn"/> has returned.</summary>
+    public static string TextOf(string json) => string.Concat(JsonElement.Parse(json).EnumerateArray().Select(unit => (char)unit.GetUInt16()));
+
     public static bool AreIn(ByteString state, OrderedIndex[] indexes) => indexes.Length > 0 && JsonTrailer.Of(state.Span).Form != JsonForm.Plain
         && indexes.SelectMany(index => index.Members)
             .Any(member => member.SharesKeyOfNull && JsonIn(state, member.Kind, member.StoredName) is not null);

@@ -69,7 +69,7 @@ public sealed class QueryTests
             "[OrderedIndex(nameof(Customer), nameof(Total))]", await ProblemAsync(() => sales.Where(sale => sale.Customer == "a" && sale.Total > 1)));
         Assert.Contains("one further member", await ProblemAsync(() => sales.Where(sale => sale.Total > 1).OrderBy(sale => sale.At)));
         Assert.Contains("equality only", await ProblemAsync(() => sales.OrderBy(sale => sale.Tier)));
-        Assert.Contains("No index can answer", await ProblemAsync(() => sales.Where(sale => sale.Customer != "a")));
+        Assert.Contains("No index can answer", await ProblemAsync(() => sales.Where(sale => sale.Customer!.EndsWith('a'))));
         Assert.Contains("No index can answer", await ProblemAsync(() => sales.Where(sale => (int)sale.Total == 1)));
         Assert.Contains("No index can answer", await ProblemAsync(() => sales.Where(sale => sale.Total > sale.Items)));
         await EntityCluster.FailsAsync(EntityFailure.InvalidRequest, () => sales.OrderBy(sale => sale.Day).ReadAsync("AAAAAAAAAAAA"));

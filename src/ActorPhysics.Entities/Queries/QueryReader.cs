@@ -1,0 +1,106 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
+using ActorPhysics.Wire.Machines;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Queries;
+
+/// <summary>One run of a query. It turns batches of rows into a page or a stream of states, and keeps the pace of a scan.</summary>
+internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnion union, ScanSettings<TState>? scan, ReadGate gate)
+    where TState : class
+{
+    // Many readers of a stream want only its start.
+    private const int FirstStreamRows = 100;
+
+    // A scan pays for every row that the shards send, and they fill its page together.
+    private const int FirstScanRows = 8;
+
+    private long _examined;
+    private long _matched;
+
+    /// <summary>A token holds the values and the id of a row, so a page ends only at one that the caller may see.</summary>
+    public async Task<EntityPage<TState>> ReadPageAsync(ByteString after, int limit, CancellationToken cancellation)
+    {
+        var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
+        OrderedSearch? shared = scan is null ? await states.NewSearchAsync(gate, cancellation).ConfigureAwait(false) : null;
+        await foreach (QueryBatch batch in ReadBatchesAsync(after, scan is null ? limit : FirstScanRows, shared, cancellation).ConfigureAwait(false))
+        {
+            int used = Fill(items, batch, limit);
+            bool hasMore = used < batch.Rows.Count || batch.End is not null;
+            if (hasMore && used > 0 && (items.Count == limit || MayEndShort(items.Count)))
+            {
+                return new EntityPage<TState>(items, union.TokenOf(batch.Rows[used - 1].Place));
+            }
+        }
+
+        return new EntityPage<TState>(items, Next: null);
+    }
+
+    public async IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        _examined = 0;
+        _matched = 0;
+        await foreach (QueryBatch batch in ReadBatchesAsync(ByteString.Empty, FirstStreamRows, shared: null, cancellation).ConfigureAwait(false))
+        {
+            var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
+            Fill(items, batch, limit: int.MaxValue);
+            foreach (KeyValuePair<string, TState> item in items)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                yield return item;
+            }
+        }
+    }
+
+    /// <summary>A scan gives a token after about a second's work. Other pages must not show by their size that rows are hidden.</summary>
+    private bool MayEndShort(int items) => scan is null
+        ? !gate.HasHidden && (items > 0 || _examined >= EntityRequests.MaxPageRows)
+        : _examined >= scan.StatesPerSecond;
+
+    /// <summary>Returns how many of the rows it has looked at.</summary>
+    private int Fill(OrderedDictionary<string, TState> items, QueryBatch batch, int limit)
+    {
+        int used = 0;
+        while (used < batch.Rows.Count && items.Count < limit)
+        {
+            Candidate next = batch.Rows[used++];
+            if (states.TryRead(next.Row.Key, next.Row.State, next.Part.Search) is { } state
+                && next.Part.Yields(state)
+                && scan?.Filter(state) != false
+                && items.TryAdd(states.Type.IdOf(next.Row.Key), state))
+            {
+                _matched++;
+            }
+        }
+
+        _examined += used;
+        scan?.Progress?.Report(new ScanProgress(_examined, _matched));
+        return used;
+    }
+
+    /// <param name="shared">Holds one timeout for all batches; null to give each its own.</param>
+    private async IAsyncEnumerable<QueryBatch> ReadBatchesAsync(
+        ByteString start, int rows, OrderedSearch? shared, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        EntityCaller caller = states.Caller;
+        for (ByteString? after = start; after is not null;)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            rows = Math.Min(rows, scan?.MaxBatchRows ?? EntityRequests.MaxPageRows);
+            long began = caller.Clock.GetTimestamp();
+            OrderedSearch search = shared ?? await states.NewSearchAsync(gate, cancellation).ConfigureAwait(false);
+            QueryBatch batch = await union.ReadAsync(search, after, rows, cancellation).ConfigureAwait(false);
+
+            // The pause precedes the results, so that the pace also holds from one page to the next.
+            if (scan?.PauseAfter(search.Shards.RowsReceived, caller.Clock.GetElapsedTime(began)) is { Ticks: > 0 } pause)
+            {
+                await caller.Runtime.DelayAsync(pause, caller.Clock, cancellation).ConfigureAwait(false);
+            }
+
+            yield return batch;
+            after = batch.End;
+            rows = scan is null ? EntityRequests.MaxPageRows : 2 * rows;
+        }
+    }
+}
