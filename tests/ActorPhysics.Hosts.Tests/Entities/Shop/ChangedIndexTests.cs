@@ -48,6 +48,9 @@ public sealed class ChangedIndexTests
         {
             EntityStates<Job<Phase>> jobs = entities.States<Job<Phase>>();
             await AgreeAsync(jobs, job => job.From == Phase.OnHold, expected: 16);
+            await AgreeAsync(jobs, job => job.From != Phase.OnHold, expected: 15);
+            await AgreeAsync(jobs, job => job.From == Phase.OnHold && job.To != Phase.Lost && job.To != Phase.Cancelled, expected: 9);
+            await AgreeAsync(jobs, job => job.From == Phase.OnHold && (job.To == Phase.Lost || job.To == Phase.Cancelled), expected: 7);
             await AgreeAsync(jobs, job => job.From == Phase.Paid && job.To == Phase.Shipped, expected: 3);
             await AgreeAsync(jobs, job => job.From == Phase.OnHold && job.To == Phase.Lost, expected: 3);
             EntityQuery<Job<Phase>> mixed = jobs.Where(job => job.From == Phase.OnHold && job.To == Phase.Cancelled && job.Rank < 50);

@@ -67,15 +67,17 @@ public sealed class ReadFilterTests(Books books)
     public async Task A_stream_keeps_the_request_values_under_which_it_was_opened()
     {
         EntityStates<LedgerState> states = await FillAsync("akka");
-        IAsyncEnumerable<string> changed, recorded;
+        IAsyncEnumerable<string> changed, recorded, queried;
         using (RequestValues.Set("tenant", Tenant))
         {
             changed = states.WatchAllAsync(_group).Select(change => change.Id);
+            queried = states.Where(ledger => ledger.Group == _group).ReadAllAsync().Select(item => item.Key);
             recorded = books["akka"].Events<Booked>("ledger").FollowAsync().Select(happened => happened.Id);
         }
 
         using IDisposable other = RequestValues.Set("tenant", $"{_group}-a");
         Assert.Equal(OwnIds, await changed.Take(5).Order(StringComparer.Ordinal).ToArrayAsync());
+        Assert.Equal(OwnIds, await queried.ToArrayAsync());
         Assert.Equal(OwnIds, await recorded.Take(5).Order(StringComparer.Ordinal).ToArrayAsync());
     }
 
