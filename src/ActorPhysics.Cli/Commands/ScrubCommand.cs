@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Hosting.Nodes;
 
 namespace ActorPhysics.Cli.Commands;
@@ -27,9 +28,12 @@ internal static class ScrubCommand
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+            string? trouble = await FindShardTroubleAsync(client, cancellation);
             ScrubSurvey survey = parsed.GetValue(status)
                 ? await ScrubSurvey.TakeAsync(client, order: 0, cancellation)
                 : await ScrubAsync(client, wait.Of(parsed), cancellation);
+            survey = survey with { ShardTrouble = trouble };
+            await Console.Error.WriteLineAsync("erasures that were made while a node ran 0.4.0 are not covered: see docs/operations/scrub.md");
             if (parsed.GetValue(json))
             {
                 JsonText.Print(survey.ToJson());
@@ -42,6 +46,19 @@ internal static class ScrubCommand
             return survey.IsClean ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
+    }
+
+    private static async Task<string?> FindShardTroubleAsync(ActorPhysicsClient client, CancellationToken cancellation)
+    {
+        try
+        {
+            await EntityCounts.ReadAsync(new EntityCaller(client), [], client.Options.RequestTimeout, cancellation);
+            return null;
+        }
+        catch (RequestException fault) when (!cancellation.IsCancellationRequested)
+        {
+            return fault.Message;
+        }
     }
 
     private static async Task<ScrubSurvey> ScrubAsync(ActorPhysicsClient client, TimeSpan wait, CancellationToken cancellation)
@@ -64,10 +81,10 @@ internal static class ScrubCommand
                 return survey with { Pending = pending };
             }
 
-            if (clock.Elapsed >= reportAt)
+            if (clock.Elapsed >= reportAt && busy.Report!.Obstacle != "")
             {
                 reportAt = clock.Elapsed + ReportInterval;
-                await Console.Error.WriteLineAsync(TerminalText.Escape($"waiting for {busy.Name}: {busy.Report!.Obstacle}"));
+                await Console.Error.WriteLineAsync(TerminalText.Escape($"waiting for {busy.Name}: {busy.Report.Obstacle}"));
             }
         }
     }

@@ -17,11 +17,16 @@ internal sealed record ScrubbedNode(string Name, ScrubReport? Report, string Tro
 internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pending)
 {
     /// <summary>The archive does not count, since only time cleans it.</summary>
-    public bool IsClean => Pending == 0 && Nodes.All(IsNodeClean);
+    public bool IsClean => Pending == 0 && ShardTrouble is null && Nodes.All(IsNodeClean);
+
+    /// <summary>Why a shard did not answer, whose erasures the nodes may then not know; null if all did.</summary>
+    public string? ShardTrouble { get; init; }
 
     private ulong RemovedAt => Nodes.Max(node => node.Report?.RemovedAt) ?? 0;
 
-    private ArchiveReach? Archive => Nodes.Select(node => node.Report?.Archive).OfType<ArchiveReach>().MaxBy(archive => archive.Begins);
+    /// <summary>Null too without an erasure on record, since the archive may still have one that an earlier release has made.</summary>
+    private ArchiveReach? Archive =>
+        RemovedAt == 0 ? null : Nodes.Select(node => node.Report?.Archive).OfType<ArchiveReach>().MaxBy(archive => archive.Begins);
 
     /// <summary>0 if it is clean already.</summary>
     private ulong ArchiveCleanBy => Archive is { } archive && RemovedAt > archive.Begins ? RemovedAt + archive.KeptMs : 0;
@@ -55,6 +60,11 @@ internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pe
     public IEnumerable<string> ToLines()
     {
         yield return RemovedAt == 0 ? "no erasure is on record" : $"last erasure: {TextOf(RemovedAt)}";
+        if (ShardTrouble is not null)
+        {
+            yield return $"not every shard serves, so this report may be incomplete: {ShardTrouble}";
+        }
+
         foreach (ScrubbedNode node in Nodes)
         {
             yield return $"{node.Name}: {Describe(node)}";
@@ -77,6 +87,7 @@ internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pe
         ["clean"] = IsClean,
         ["lastErasure"] = TextOf(RemovedAt),
         ["pending"] = Pending,
+        ["trouble"] = ShardTrouble,
         ["nodes"] = JsonText.ArrayOf(Nodes, node => new JsonObject
         {
             ["node"] = node.Name,

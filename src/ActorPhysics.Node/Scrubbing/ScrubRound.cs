@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -90,14 +91,15 @@ internal sealed class ScrubRound(NodeCore node, Dictionary<GroupId, object?> cle
             return node.Registry.Of(group.Id).Resident is null ? null : "its replica does not run";
         }
 
+        // A replica whose disk was lost stays in the registry, even if its group has moved on without this node.
+        if (hosted.Actor is { NeverBegan: true } or { IsLost: true, Boundaries.Appended.Value: 0 })
+        {
+            return null;
+        }
+
         if (hosted.Actor is not { Role: not LineRole.Retired } replica)
         {
             return "its replica does not run";
-        }
-
-        if (replica.NeverBegan)
-        {
-            return null;
         }
 
         if (_replicas.GetValueOrDefault(group.Id) is not { } scrub || !scrub.IsOf(replica))
