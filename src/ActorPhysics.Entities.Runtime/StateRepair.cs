@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Backup;
@@ -57,6 +58,12 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         if (Repair.PutBack.IsStaged && Repair.PutBack.Token != marks.PutBackToken)
         {
             throw new RefusedException(Names.PutBackOvertaken);
+        }
+
+        IReadOnlyDictionary<string, CollectionType> declared = types.Find(call.Key.Span)!.Collections;
+        if (Repair.PutBack.Collections.FirstOrDefault(each => declared.GetValueOrDefault(each.Name)?.IsList == !each.IsList) is { } other)
+        {
+            throw new RefusedException($"'{other.Name}' is a {(other.IsList ? "map" : "list")} in this build, and not in the line.");
         }
 
         string json = Repair.AsOf == 0 ? "{}" : $$"""{"asOf":"{{TextOf(Repair.AsOf)}}"}""";

@@ -19,6 +19,8 @@ internal static class EntityContents
     public const string Collections = "collections";
     public const string Timers = "timers";
 
+    private const int ShownNameLength = 80;
+
     /// <summary>The two members, each after a comma.</summary>
     public static string Write(PutBack contents)
     {
@@ -85,13 +87,21 @@ internal static class EntityContents
 
     private static T[] ReadEach<T>(JsonElement members, string name, Func<JsonProperty, T> read)
     {
+        string place = "";
         try
         {
-            return [.. members.EnumerateObject().Select(read)];
+            List<T> all = [];
+            foreach (JsonProperty member in members.EnumerateObject())
+            {
+                place = $", at '{string.Concat(member.Name.EnumerateRunes().Take(ShownNameLength))}'";
+                all.Add(read(member));
+            }
+
+            return [.. all];
         }
         catch (Exception fault) when (fault is InvalidOperationException or JsonException or FormatException or InvalidProtocolBufferException)
         {
-            throw new FormatException($"Its '{name}' are not as an export writes them. {fault.Message}", fault);
+            throw new FormatException($"Its '{name}' are not as an export writes them{place}. {fault.Message}", fault);
         }
     }
 
@@ -115,13 +125,15 @@ internal static class EntityContents
     {
         ByteString stored = ByteString.CopyFromUtf8(value.GetString() ?? "");
         JsonDocument.Parse(stored.Memory, GivenState.JsonOptions with { AllowDuplicateProperties = true }).Dispose();
-        return stored.Length <= EntityType.MaxOutcomeBytes ? new Item { Key = key, Value = stored } : throw new FormatException("An item is too large.");
+        return stored.Length <= EntityType.MaxOutcomeBytes
+            ? new Item { Key = key, Value = stored }
+            : throw new FormatException($"An item has more than {EntityType.MaxOutcomeBytes} bytes.");
     }
 
     private static TimerRow ReadTimer(JsonProperty member)
     {
         TimerRow timer = TimerRow.Parser.WithDiscardUnknownFields(discardUnknownFields: true).ParseFrom(member.Value.GetBytesFromBase64());
         timer.Name = member.Name;
-        return EntityRequests.IsValidInPutBack(timer) ? timer : throw new FormatException($"The timer '{member.Name}' is incomplete.");
+        return EntityRequests.IsValidInPutBack(timer) ? timer : throw new FormatException("It is incomplete, or its name is too long.");
     }
 }

@@ -17,6 +17,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
     private const int LinesAtOnce = 256;
     private const int BytesAtOnce = 1024 * 1024;
     private const int LinesPerReport = 10_000;
+    private const int StepsPerReport = 500;
     private const long MaxBlockedBytes = 256 * 1024 * 1024;
 
     private readonly long _began = Stopwatch.GetTimestamp();
@@ -67,6 +68,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException && cancellation.IsCancellationRequested)
         {
+            _blocked.Clear();
             throw new OperationCanceledException("the import was interrupted; run it again to go on", cancellation);
         }
         finally
@@ -134,8 +136,13 @@ internal sealed class EntityImport(EntityRepairer repairer)
     private async Task FollowPlansAsync(CancellationToken cancellation)
     {
         var order = UniqueOrder.Of(_plans);
-        foreach (PlannedLine[] step in order.Steps)
+        foreach ((int done, PlannedLine[] step) in order.Steps.Index())
         {
+            if (!repairer.IsDryRun && done > 0 && done % StepsPerReport == 0)
+            {
+                await Console.Error.WriteLineAsync($"{_blocked.Count} lines still wait for their unique values");
+            }
+
             try
             {
                 bool isChanged = repairer.IsDryRun || await ApplyAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using ActorPhysics.Akka;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Control;
@@ -93,6 +94,21 @@ public sealed class PutBackTests
         Assert.Contains("2 changed, 0 unchanged, 2 refused", real.Output);
         Assert.EndsWith(dry.Errors, real.Errors, StringComparison.Ordinal);
         Assert.Equal("c", (await town.Entities.States<PersonState>().GetAsync("c"))?.Email);
+    }
+
+    [Theory]
+    [InlineData("--dry-run")]
+    [InlineData("--force")]
+    public async Task A_list_is_not_put_in_the_place_of_a_map(string option)
+    {
+        await using Town town = await Town.StartAsync(Host.Standalone);
+        await town.KeepAsync("a", Place.ManyItems, "line");
+        string file = await town.ExportAsync();
+        JsonNode line = JsonNode.Parse(await File.ReadAllTextAsync(file))!;
+        line["collections"]!["notes"] = new JsonArray("1");
+        await File.WriteAllTextAsync(file, line.ToJsonString());
+
+        Assert.Contains("'notes' is a map in this build", (await town.Cluster.RunAsync("entities", "import", file, option)).Errors);
     }
 
     private static async Task DamageAsync(Town town, string[] ids, Random random)
