@@ -220,7 +220,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     public bool KeepsState => !_engine.State.IsLogOnly;
 
     /// <summary>Where the group's range may be divided; see <see cref="ReplicatedState.Middle"/>. In an ordered space this walks half of the keys.</summary>
-    public KeyPoint? MiddleOfKeys => ReadState(static state => state.Middle);
+    public KeyPoint? MiddleOfKeys => this.ReadState(static state => state.Middle);
 
     /// <summary>
     /// A piece of the parcel that the group keeps for the taker of a handoff; see <see cref="ReplicatedState.TryReadParcel"/>. Any replica that has applied
@@ -228,7 +228,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     /// </summary>
     public bool TryReadParcel(HandoffId handoff, long offsetBytes, int maxBytes, out ReadOnlyMemory<byte> piece)
     {
-        (bool isKept, piece) = ReadState(state => (state.TryReadParcel(handoff, offsetBytes, maxBytes, out ReadOnlyMemory<byte> read), read));
+        (bool isKept, piece) = this.ReadState(state => (state.TryReadParcel(handoff, offsetBytes, maxBytes, out ReadOnlyMemory<byte> read), read));
         return isKept;
     }
 
@@ -469,20 +469,6 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         }
 
         _engine.State.Close();
-    }
-
-    /// <summary>Reads for a caller outside this actor. A failing disk stops the replica, and not the caller.</summary>
-    internal T? ReadState<T>(Func<ReplicatedState, T> read)
-    {
-        try
-        {
-            return read(_engine.State);
-        }
-        catch (Exception fault) when (fault is Core.InvariantViolationException or ObjectDisposedException)
-        {
-            Signal(new BrokenMail(fault));
-            return default;
-        }
     }
 
     /// <summary>Gives the replica a batch, even an empty one.</summary>

@@ -1,4 +1,4 @@
-using ActorPhysics.Core.Boundaries;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;

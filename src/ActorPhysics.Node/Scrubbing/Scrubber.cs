@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
