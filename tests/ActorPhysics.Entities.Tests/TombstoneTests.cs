@@ -38,7 +38,8 @@ public sealed class TombstoneTests
         Assert.Equal(Verdict.Conflict, Stage(number: 2));
         Assert.Equal(Verdict.Conflict, _shard.Commit(Person, new Outcome { PutBack = new PutBack { Token = 7, IsStaged = true } }));
 
-        Verdict Stage(uint number) => _shard.Apply(new EntityRequest { Key = Key, PutBackPage = new() { Token = 7, Number = number, Items = items } });
+        Verdict Stage(uint number) =>
+            _shard.Apply(new EntityRequest { Key = Key, PutBackPage = new() { Token = 7, Number = number, Items = items } });
     }
 
     [Fact]

@@ -22,7 +22,8 @@ internal sealed record StorePorts
 
     /// <summary>Runs work that can take minutes, once a task has ended.</summary>
     public Func<Task, Action, Task> RunAfter { get; init; } =
-        static (earlier, work) => earlier.ContinueWith(_ => work(), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
+        static (earlier, work) =>
+            earlier.ContinueWith(_ => work(), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
 
     /// <summary>Times the reads; null if nothing does.</summary>
     public DiskWaits? Waits { get; init; } = DiskWaits.OfProcess;

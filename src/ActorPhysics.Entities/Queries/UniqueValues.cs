@@ -88,7 +88,8 @@ internal static class UniqueValues
     {
         foreach (UniqueClaim claim in claims.DistinctBy(each => each.Lock))
         {
-            yield return StepOf(claim.Lock, new Commit { ExpectedVersion = claim.LockVersion, Version = newVersion(), Outcomes = { ChangeOfLock() } });
+            yield return StepOf(
+                claim.Lock, new Commit { ExpectedVersion = claim.LockVersion, Version = newVersion(), Outcomes = { ChangeOfLock() } });
         }
 
         foreach (ByteString anchor in claims.Select(claim => claim.TimeAnchor).Where(key => !key.IsEmpty).Distinct())

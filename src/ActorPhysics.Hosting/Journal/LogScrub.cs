@@ -3,7 +3,7 @@ using ActorPhysics.Hosting.Scrubbing;
 
 namespace ActorPhysics.Hosting.Journal;
 
-/// <summary>Opens a new segment, has the compactor empty all earlier ones, and deletes their files, which would otherwise wait to be reused.</summary>
+/// <summary>Opens a new segment, has the compactor empty all earlier ones, and deletes their files, which are otherwise kept for reuse.</summary>
 internal sealed class LogScrub(SegmentShelf shelf, CommandQueue<LogCommand> queue) : IJournalScrub, ILogWork
 {
     private const string Working = "the journal is being rewritten";

@@ -117,7 +117,8 @@ public sealed class ArchiveUpkeepTests : WrittenArchive
     {
         await WriteWithStrangerAsync(ArchiveNames.Point(4), forkedAt: 25);
 
-        Assert.Contains($"'{ArchiveNames.Point(4)}' does not continue", Assert.Single((await CheckAsync()).Damage.Findings), StringComparison.Ordinal);
+        string finding = Assert.Single((await CheckAsync()).Damage.Findings);
+        Assert.Contains($"'{ArchiveNames.Point(4)}' does not continue", finding, StringComparison.Ordinal);
     }
 
     [Fact]

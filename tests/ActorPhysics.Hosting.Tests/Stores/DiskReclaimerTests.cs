@@ -66,7 +66,8 @@ public sealed class DiskReclaimerTests : IDisposable
 
         _replica.Snapshots.KeepNewest(DiskReplica.Group, DiskReplica.NameOf(4).Replica, count: 1);
         string kept = _replica.Node.FolderOf(DiskReplica.Group, DiskReplica.NameOf(4).Replica);
-        Assert.DoesNotContain("zelda", await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles(kept, "MANIFEST*", SearchOption.AllDirectories))));
+        string manifest = Assert.Single(Directory.GetFiles(kept, "MANIFEST*", SearchOption.AllDirectories));
+        Assert.DoesNotContain("zelda", await File.ReadAllTextAsync(manifest));
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Text;
-using ActorPhysics.Akka;
 
 namespace ActorPhysics.Hosts.Tests.Entities.People;
 

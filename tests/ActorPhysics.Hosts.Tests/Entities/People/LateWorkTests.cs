@@ -1,4 +1,3 @@
-using ActorPhysics.Akka;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Akka;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Wire.Protos.Entities;

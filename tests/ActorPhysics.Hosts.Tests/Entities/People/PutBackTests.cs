@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
-using ActorPhysics.Akka;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Control;
-using ActorPhysics.Entities;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -38,14 +36,16 @@ public sealed class PutBackTests
         await DamageAsync(town, damaged, random);
         await new ControlClient(await town.Cluster.ConnectAsync()).SplitIntoAsync("entities", 5);
 
-        Assert.Contains("16 would change, 4 unchanged, 0 refused", await town.Cluster.SucceedsAsync("entities", "import", file, "--force", "--dry-run"));
+        Assert.Contains(
+            "16 would change, 4 unchanged, 0 refused", await town.Cluster.SucceedsAsync("entities", "import", file, "--force", "--dry-run"));
         Assert.Contains("16 changed, 4 unchanged, 0 refused", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
         Assert.Contains("0 changed, 20 unchanged", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
 
         foreach (string id in ids)
         {
             Assert.Equal(await DescribeAsync(twins, id), await DescribeAsync(town, id));
-            int marks = await town.Entities.Events<IPersonEvent>("person").HistoryAsync(id).CountAsync(each => each.Value is WasPutBack { AsOf: not null });
+            int marks = await town.Entities.Events<IPersonEvent>("person").HistoryAsync(id)
+                .CountAsync(each => each.Value is WasPutBack { AsOf: not null });
             Assert.Equal(damaged.Contains(id, StringComparer.Ordinal) ? 1 : 0, marks);
         }
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using ActorPhysics.Akka;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;
@@ -40,7 +39,8 @@ public sealed class ScrubTests
         Assert.NotEmpty(town.FilesWith(Secret));
 
         await RunInRandomOrderAsync(
-            [.. erased.Select(id => (Func<Task>)(() => town.ForgetAsync(id, random.Next(2) == 0))), () => control.MergeIntoAsync("entities", 2)], random);
+            [.. erased.Select(id => (Func<Task>)(() => town.ForgetAsync(id, random.Next(2) == 0))), () => control.MergeIntoAsync("entities", 2)],
+            random);
         town.OpenProvider();
         Person.Stuck.Remove(Secret[^6..], out _);
         await HostCluster.UntilAsync(async () => (long)(await StatusAsync(town))["pending"]! == 0);

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Akka;
 using ActorPhysics.Entities;
 
 namespace ActorPhysics.Hosts.Tests.Entities.People;
