@@ -67,6 +67,56 @@ public static class InMemoryExtensions
     }
 
     /// <summary>
+    /// Moves the test's clock on. It stops at each timer, deadline and retry on the way, and waits there as <see cref="WaitForOwedWorkAsync"/> does.
+    /// </summary>
+    /// <param name="advance">Moves the clock of <see cref="UseActorPhysicsInMemory"/>, as <c>FakeTimeProvider.Advance</c> does.</param>
+    /// <param name="allowFailures">Returns the failures. Otherwise the first one throws, and the time stays there.</param>
+    /// <param name="timeout">For each stop, in real time; 30 seconds by default.</param>
+    /// <inheritdoc cref="WaitForOwedWorkAsync"/>
+    public static async Task<IReadOnlyList<WorkFailure>> AdvanceTimeAsync(
+        this IServiceProvider services,
+        TimeSpan time,
+        Action<TimeSpan> advance,
+        bool allowFailures = false,
+        TimeSpan? timeout = null,
+        CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(advance);
+        ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
+        if (services.GetService<InMemoryNode>() is not { } node || services.GetService<TimeProvider>() is not { } clock)
+        {
+            throw new InvalidOperationException("AdvanceTimeAsync needs services.UseActorPhysicsInMemory(time).");
+        }
+
+        var wait = new OwedWorkWait(node, services);
+        List<WorkFailure> failures = [];
+        for (DateTimeOffset end = clock.GetUtcNow() + time; ;)
+        {
+            await wait.RunAsync(timeout ?? DefaultTimeout, cancellation).ConfigureAwait(false);
+            failures.AddRange(node.TakeFailures());
+            if (!allowFailures && failures.Count > 0)
+            {
+                throw new OwedWorkException(failures);
+            }
+
+            DateTimeOffset now = clock.GetUtcNow();
+            if (now >= end)
+            {
+                return failures;
+            }
+
+            long dueMs = (long)wait.NextDue;
+            DateTimeOffset stop = dueMs <= end.ToUnixTimeMilliseconds() ? DateTimeOffset.FromUnixTimeMilliseconds(dueMs) : end;
+            advance(stop > now ? stop - now : TimeSpan.Zero);
+            if (clock.GetUtcNow() < stop)
+            {
+                throw new ArgumentException("It does not move the clock that was given to UseActorPhysicsInMemory.", nameof(advance));
+            }
+        }
+    }
+
+    /// <summary>
     /// Waits until no timer, message, call, answer or transaction is under way or due by the present time of day. Work that waits for a later time,
     /// such as a retry, does not count.
     /// </summary>

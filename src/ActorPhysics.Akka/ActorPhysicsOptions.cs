@@ -148,6 +148,11 @@ public sealed class ActorPhysicsOptions
         return ConfigureMachines((machines, _) => machines.AddEntity<TEntity>(name));
     }
 
+    /// <inheritdoc cref="EntityRegistration.AddSchedule{TEntity}"/>
+    public ActorPhysicsOptions AddSchedule<TEntity>(
+        string name, string cron, string timeZone, Func<DateTimeOffset, (string Id, object Message)> message, bool catchUp = false)
+        where TEntity : Entity => ConfigureMachines((machines, _) => machines.AddSchedule<TEntity>(name, cron, timeZone, message, catchUp));
+
     /// <summary>Adds a group that runs a built-in or registered machine.</summary>
     /// <param name="id">By default one more than the previous group's, from 1. It never changes, so add new groups last.</param>
     public ActorPhysicsOptions AddGroup(string name, string machine = "kv", long? id = null)

@@ -26,16 +26,18 @@ internal static class EntityInspection
             HasMorePending = pending.Length > MaxPending,
             Events = { events.Events.Select(WithoutContext) },
             HasOlderEvents = events.HasMore,
+            IsPaused = SteeringFeature.IsPaused(tables, entity.Span),
         };
     }
 
-    private static PendingWork Describe(OwedItem item) => new()
+    public static PendingWork Describe(OwedItem item) => new()
     {
         Queue = item.Queue,
         Receiver = OwedQueues.IsOfEntities(item.Queue) ? item.Call.Key : ByteString.Empty,
         Request = item.Call.Message?.Name ?? "",
         Since = item.Since,
         Attempts = item.Attempts,
+        LastFailure = item.LastFailure,
     };
 
     private static TimerRow WithoutPayload(TimerRow timer) => new(timer) { Message = new Message { Name = timer.Message.Name } };

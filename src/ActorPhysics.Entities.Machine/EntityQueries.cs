@@ -24,6 +24,7 @@ internal static class EntityQueries
         Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
         Operation.Receipt => Receipts.Find(tables, request.Key.Span, request.Receipt.Span) ?? new Receipt(),
         Operation.Scan => Scan(tables, request.Scan),
+        Operation.Report => TypeReports.Read(tables, request.Report),
         Operation.CountAt => Count(tables, request.CountAt),
         Operation.History => EventRows.ReadHistory(tables, request.Key.Span, request.History),
         Operation.DetailsBefore => EntityInspection.Read(tables, request.Key, request.DetailsBefore),

@@ -174,6 +174,11 @@ internal sealed class Batch(
 
     private async ValueTask<Outcome> RepairAsync(EntityCall call)
     {
+        if (call.Repair.Steering != Steering.None)
+        {
+            return new Outcome { Reply = new CallReply(), Steering = call.Repair.Steering };
+        }
+
         (Outcome outcome, StoredState after) = new StateRepair(runtime.Types, call, Marks).ApplyTo(State, version);
         if (call.Repair is { IsDryRun: false, WantsPlan: false })
         {

@@ -36,7 +36,7 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
     /// <summary>The entity whose handlers some work of <see cref="RunHandlers"/> runs; null for other work.</summary>
     public static string? EntityOf(Action work) => (work.Target as Batch)?.Owner.Key.ToStringUtf8();
 
-    IEntityRuntime IEntityHost.Attach(NodeCore node) => new EntityRuntime(node, services, Client.Caller, RunHandlers);
+    IEntityRuntime IEntityHost.Attach(NodeCore node) => new EntityRuntime(node, services, Client, RunHandlers);
 
     /// <summary>Checks that the registered entities can run, and adds their space unless the settings describe it.</summary>
     /// <param name="storeFolder">See <see cref="NodePorts.StoreFolder"/>.</param>

@@ -37,14 +37,15 @@ internal sealed class EntityRuntime : IEntityRuntime
     private readonly ConsumerReports _consumers;
     private long _hasClientsUntilUs;
 
-    /// <param name="caller">Delivers timers, messages and answers.</param>
+    /// <param name="client">Delivers timers, messages and answers.</param>
     /// <param name="runHandlers">Runs user code later, off the loop. It may block.</param>
-    public EntityRuntime(NodeCore node, IServiceProvider? services, EntityCaller caller, Action<Action> runHandlers)
+    public EntityRuntime(NodeCore node, IServiceProvider? services, EntityClient client, Action<Action> runHandlers)
     {
+        EntityCaller caller = client.Caller;
         _node = node;
         _versions = new SplitMix64(node.Random.NextBits());
         Types = EntityTypes.Of(node.Machines);
-        Services = new HandlerServices(services, node.Clock) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
+        Services = new HandlerServices(services, node.Clock) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger), Entities = client };
         RunHandlers = runHandlers;
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
@@ -56,7 +57,14 @@ internal sealed class EntityRuntime : IEntityRuntime
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };
         Outboxes = new OutboxDesk(node.Loop, new Supervisor(node), node.Policies, host, node.Random);
         new StateSweep(node, this).Start();
+        Schedules = [.. Types.Schedules.Select(each => new ScheduleDeclaration(node, this, each.Key, each.Value.Times))];
+        Array.ForEach(Schedules, schedule => schedule.Start());
+        Build = ApplicationBuild.Describe(Types.All.Select(type => type.Class.Assembly));
     }
+
+    public ScheduleDeclaration[] Schedules { get; }
+
+    public string Build { get; }
 
     public OutboxDesk Outboxes { get; }
     public EntityCaller Caller { get; }

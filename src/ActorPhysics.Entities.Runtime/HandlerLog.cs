@@ -55,7 +55,15 @@ internal sealed partial class HandlerLog(NodeCore node)
     {
         if (outcome.HasEffect())
         {
-            string action = outcome.Erases ? "erased" : outcome.Deleted ? "deleted" : "set the state of";
+            string action = outcome switch
+            {
+                { Steering: Steering.Pause } => "paused",
+                { Steering: Steering.Resume } => "resumed",
+                { Steering: Steering.Retry } => "retried the work of",
+                { Erases: true } => "erased",
+                { Deleted: true } => "deleted",
+                _ => "set the state of",
+            };
             GroupLoop.TellNode((Log: _repairs, Action: action, Key: entity), static each => each.Log.Report(each.Action, each.Key.ToStringUtf8()));
         }
     }

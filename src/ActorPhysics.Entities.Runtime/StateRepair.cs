@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Backup;
@@ -10,7 +11,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
-/// Turns an operator's put or delete into an outcome, in place of a handler. It never decodes the present state, which may be unreadable.
+/// Turns an operator's put or delete into an outcome, in place of a handler. The present state may be unreadable.
 /// The outcome is committed like any other, so indexes, unique values and watches follow.
 /// </summary>
 internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks)
@@ -46,9 +47,14 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             return (new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases }, new StoredState(after));
         }
 
-        return Repair.PutBack is null
-            ? (new Outcome { Reply = reply, State = after }, new StoredState(after, Items: before.Items))
-            : (PutBackOf(reply, after), new StoredState(after));
+        Outcome outcome = Repair.PutBack is null ? new Outcome { Reply = reply, State = after } : PutBackOf(reply, after);
+        if (types.Find(call.Key.Span) is { IsProcess: true } type)
+        {
+            List<TimerRow> timers = ProcessRepair.TimersFor(type, type.IdOf(call.Key), before.Bytes, after);
+            outcome.Timers.Add(Repair.PutBack is { ReplacesTimers: true } ? [] : timers);
+        }
+
+        return (outcome, new StoredState(after, Items: Repair.PutBack is null ? before.Items : null));
     }
 
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));

@@ -11,7 +11,9 @@ public static class EntityActions
     /// <see cref="Answer{TRequest, TReply}"/>. See docs/entities-asking.md.
     /// </summary>
     /// <param name="request">An <see cref="IRequest{TReply}"/>. It takes effect once, in order with this entity's messages to that one.</param>
-    /// <param name="timeout">Ends the wait. The request is still delivered, before any later message.</param>
+    /// <param name="timeout">
+    /// Ends the wait, unless it is <see cref="Timeout.InfiniteTimeSpan"/>. The request is still delivered, before any later message.
+    /// </param>
     public static void Ask<TEntity>(this Entity asker, string id, object request, TimeSpan timeout)
         where TEntity : Entity
     {

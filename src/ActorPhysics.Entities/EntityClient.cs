@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities;
 
@@ -25,7 +26,11 @@ public sealed class EntityClient
         Caller = new EntityCaller(client) { IsOfNode = isOfNode, SaysRunsOnNodes = types.HasOnlyContracts };
         ConsumerGauges.Watch(Caller, Caller.Consumers.Read);
         Types = types;
-        Services = new HandlerServices(services, client.Options.Clock) { Flows = FlowHost.For(Caller.Runtime, types, FlowHost.LoggerOf(services)) };
+        Services = new HandlerServices(services, client.Options.Clock)
+        {
+            Flows = FlowHost.For(Caller.Runtime, types, FlowHost.LoggerOf(services)),
+            Entities = this,
+        };
         ReadFilters = new ReadFilters(Services);
         Timeout = client.Options.RequestTimeout;
     }
@@ -92,6 +97,26 @@ public sealed class EntityClient
             [] => throw Types.Unknown($"the state {typeof(TState).Name}"),
             var several => throw new ArgumentException($"Name one of the types with this state: {string.Join(", ", several.Select(each => each.Name))}.", nameof(type)),
         };
+
+    /// <summary>Lists the timers, messages and calls of a type that fail, each with its last reason. See docs/operations/processes.md.</summary>
+    /// <param name="type">The name under which the entity is registered.</param>
+    public async Task<FailureList> ReadFailuresAsync(string type, CancellationToken cancellation = default)
+    {
+        EntityType known = Types.Require(type);
+        var gate = new ReadGate(this, known, EntityReadKind.State);
+        await RequireKnownAsync(known, cancellation).ConfigureAwait(false);
+        TypeReport report = await ClusterReport.ReadAsync(Caller, new() { Prefix = known.Prefix }, Timeout, cancellation).ConfigureAwait(false);
+        List<FailingWork> allowed = [];
+        foreach (FailureRow row in report.Failures)
+        {
+            if (await gate.AllowsAsync(row.Key, cancellation).ConfigureAwait(false))
+            {
+                allowed.Add(new FailingWork(known.IdOf(row.Key), row));
+            }
+        }
+
+        return new FailureList(allowed, report.MayHaveMoreFailures);
+    }
 
     /// <summary>A read of a misspelt type would find nothing. So a client without entity code asks a node about each name, once.</summary>
     /// <exception cref="EntityException">That node has no such type.</exception>

@@ -125,6 +125,11 @@ public sealed class EntityQuery<TState>
         return await GroupSums.AddAsync(ReadAllAsync(cancellation), key, value).ConfigureAwait(false);
     }
 
+    /// <exception cref="ArgumentException">No index fits.</exception>
+    internal IdWalk<TState> WalkById() => _order is null
+        ? new(_states, Plan().InOrderOfIds, _filter, _scan)
+        : throw new InvalidOperationException("A job goes through its receivers by their ids, so its query takes no OrderBy.");
+
     private static string NameOf(Expression<Func<TState, object?>> member)
     {
         ArgumentNullException.ThrowIfNull(member);

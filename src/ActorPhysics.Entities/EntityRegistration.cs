@@ -1,6 +1,7 @@
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 
@@ -17,6 +18,31 @@ public static class EntityRegistration
     {
         ArgumentNullException.ThrowIfNull(machines);
         EntityTypes.Of(machines).Add(typeof(TEntity), name);
+        return machines;
+    }
+
+    /// <summary>
+    /// Sends a message to an entity by the calendar, once in the cluster. Every node registers the same schedules. See docs/entities-jobs.md.
+    /// </summary>
+    /// <param name="name">It is stored, so it never changes: 1 to 64 of a-z, 0-9, '-' and '.'.</param>
+    /// <param name="cron">Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds.</param>
+    /// <param name="timeZone">An IANA id, such as <c>Europe/Berlin</c>, or <c>UTC</c>.</param>
+    /// <param name="message">Gets the scheduled time in that zone. It may run more than once, and one result counts.</param>
+    /// <param name="catchUp">Whether each time that passes during an outage gets its message. Otherwise only the last does.</param>
+    /// <exception cref="ArgumentException">The name is taken, an argument is malformed, or the entity is not registered yet.</exception>
+    public static StateMachineRegistry AddSchedule<TEntity>(
+        this StateMachineRegistry machines,
+        string name,
+        string cron,
+        string timeZone,
+        Func<DateTimeOffset, (string Id, object Message)> message,
+        bool catchUp = false)
+        where TEntity : Entity
+    {
+        ArgumentNullException.ThrowIfNull(machines);
+        ArgumentNullException.ThrowIfNull(message);
+        var schedule = new DeclaredSchedule(Calendar.Parse(cron, timeZone, now: 0, out _), typeof(TEntity), message, catchUp);
+        EntityTypes.Of(machines).AddSchedule(name, schedule);
         return machines;
     }
 

@@ -128,7 +128,10 @@ public sealed class EntityStates<TState>
     /// Waits until the entity exists and a committed state of it meets a condition, and returns that state. It outlasts failovers, and has no
     /// time limit but the token.
     /// </summary>
-    public async Task<TState> WaitUntilAsync(string id, Func<TState, bool> condition, CancellationToken cancellation = default)
+    public Task<TState> WaitUntilAsync(string id, Func<TState, bool> condition, CancellationToken cancellation = default) =>
+        WaitAsync(id, condition, failsOnDeletion: false, cancellation);
+
+    internal async Task<TState> WaitAsync(string id, Func<TState, bool> condition, bool failsOnDeletion, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(condition);
         RepeatableCode.RequireOutside();
@@ -141,6 +144,11 @@ public sealed class EntityStates<TState>
                     if (change.State is { } state && condition(state))
                     {
                         return state;
+                    }
+
+                    if (change.State is null && failsOnDeletion)
+                    {
+                        throw new RefusedException($"'{_type.Name}/{id}' was deleted, so it has no final state.");
                     }
                 }
             }

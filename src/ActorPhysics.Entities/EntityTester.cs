@@ -1,6 +1,7 @@
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -23,6 +24,9 @@ public sealed class EntityTester<TEntity, TState>
     private readonly List<object> _events = [];
     private readonly List<CallOptions> _callOptions = [];
     private readonly List<string> _cancelled = [];
+
+    // The requests of steps that have had no answer, oldest first.
+    private readonly List<Message> _unanswered = [];
     private readonly TesterItems _items = new();
     private readonly HandlerServices _services;
     private readonly string _id;
@@ -84,9 +88,17 @@ public sealed class EntityTester<TEntity, TState>
 
     public Task AskAsync(object request) => RunAsync(MessageOf(request), fired: null);
 
-    /// <summary>Gives the entity the answer of another system or entity.</summary>
+    /// <summary>Gives the entity the answer of another system or entity. In a process, it answers the oldest equal request of a step.</summary>
     public Task AnswerAsync<TRequest, TReply>(Answer<TRequest, TReply> answer)
-        where TRequest : IRequest<TReply> => RunAsync(MessageOf(_type.HandlerOf(answer).Name, answer), fired: null, HandlerCause.Message);
+        where TRequest : IRequest<TReply>
+    {
+        Message message = MessageOf(_type.HandlerOf(answer).Name, answer);
+        message.StepTag = _unanswered.Find(IsAnswered)?.StepTag ?? 0;
+        return RunAsync(message, fired: null, HandlerCause.Message);
+
+        bool IsAnswered(Message request) => (request.Name == message.Name || Questions.AnswerName(request.Name) == message.Name)
+            && ServiceRequests.ToMessage("", ServiceRequests.Read(typeof(TRequest), request.Json.Memory)).Json == message.Json;
+    }
 
     /// <summary>Gives the entity the answers to an <c>AskAll</c>.</summary>
     public Task AnswerAllAsync<TRequest, TReply>(params IEnumerable<Answer<TRequest, TReply>> answers)
@@ -160,6 +172,8 @@ public sealed class EntityTester<TEntity, TState>
 
         _events.AddRange(copies.Events);
         _sent.AddRange(copies.Sent);
+        _unanswered.RemoveAll(request => request.StepTag == message.StepTag);
+        _unanswered.AddRange(outcome.Sends.Select(send => send.Message).Where(request => request is { StepTag: not 0 }));
         _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));
         _cancelled.AddRange(outcome.Sends.Where(send => send.HasCancel).Select(send => send.Cancel));
         if (fired is not null)

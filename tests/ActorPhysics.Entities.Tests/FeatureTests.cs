@@ -47,6 +47,7 @@ public sealed partial class FeatureTests
         GiveDeadLetter(Person);
         Fill(Neighbour);
         Fill(Person);
+        Commit(Person, new Outcome { Steering = Steering.Pause });
     }
 
     [Fact]

@@ -9,6 +9,9 @@ internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services)
 {
     private IReadOnlyList<string> _owed = ["The node does not answer."];
 
+    /// <inheritdoc cref="OwedWorkSurvey.NextDue"/>
+    public ulong NextDue { get; private set; }
+
     /// <exception cref="TimeoutException">The message lists what is still owed, and the failures so far.</exception>
     public async Task RunAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -56,6 +59,7 @@ internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services)
                 await node.LookAsync(core => OwedWorkSurvey.Take(core, node.Destinations.EndAtDeadline), cancellation).ConfigureAwait(false);
             if (survey.Owed.Count == 0)
             {
+                NextDue = survey.NextDue;
                 return survey.Revision;
             }
 

@@ -23,6 +23,11 @@ internal static class EntitiesCommand
         {
             List(access),
             Get(access),
+            ProcessCommands.Status(access),
+            ProcessCommands.Show(access),
+            ProcessCommands.Steer(access, "retry", Steering.Retry, "Attempt an entity's failing timers, messages and calls now"),
+            ProcessCommands.Steer(access, "pause", Steering.Pause, "Hold an entity's timers, messages and calls back"),
+            ProcessCommands.Steer(access, "resume", Steering.Resume, "Let a paused entity go on"),
             Export(access),
             new EntityRepairCommands(access).Put(),
             new EntityRepairCommands(access).Delete(),
@@ -153,7 +158,7 @@ internal static class EntitiesCommand
         return ExitCodes.Done;
     }
 
-    private static Task<EntityCounts[]> CountAsync(EntityCaller caller, CancellationToken cancellation) =>
+    internal static Task<EntityCounts[]> CountAsync(EntityCaller caller, CancellationToken cancellation) =>
         EntityCounts.ReadAsync(caller, [], caller.Client.Options.RequestTimeout, cancellation);
 
     /// <summary>Null if the node does not say what its build expects.</summary>
@@ -191,7 +196,7 @@ internal static class EntitiesCommand
         return json.ToJsonString();
     }
 
-    private static bool IsKnown(string type, EntityCounts[] types)
+    internal static bool IsKnown(string type, EntityCounts[] types)
     {
         bool isKnown = Array.Exists(types, each => each.Type == type);
         if (!isKnown)

@@ -49,6 +49,7 @@ internal static class StatusCommand
             ["address"] = report.Address.ToString(),
             ["node"] = report.Status?.Node.Value,
             ["software"] = report.Status?.Software,
+            ["application"] = report.Status is { Application: not "" } status ? status.Application : null,
             ["trouble"] = report.Trouble.Length == 0 ? null : report.Trouble,
         }),
         ["waits"] = JsonText.ArrayOf(reports.SelectMany(report => report.Status?.Waits ?? []), wait => new JsonObject { ["change"] = wait.Change, ["reason"] = wait.Reason }),
@@ -136,6 +137,12 @@ internal static class StatusCommand
                     Console.WriteLine($"{replica.Node} supports machine version {status.SupportedMachineVersion}; version {status.MachineVersion} is in force until all members do");
                 }
             }
+        }
+
+        IEnumerable<NodeStatus> applications = reports.Select(report => report.Status).OfType<NodeStatus>().Where(node => node.Application != "");
+        foreach (IGrouping<string, NodeStatus> build in applications.GroupBy(node => node.Application, StringComparer.Ordinal))
+        {
+            Console.WriteLine($"{TerminalText.Escape(build.Key)} runs on {string.Join(", ", build.Select(node => node.Node))}");
         }
 
         foreach (NodeReport report in reports.Where(report => report.Status is { } status && status.GroupsStarted < status.GroupsToStart))

@@ -1,5 +1,3 @@
-using ActorPhysics.Hosting.Configuration.Hocon;
-using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

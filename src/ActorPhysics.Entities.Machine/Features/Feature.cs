@@ -47,6 +47,7 @@ internal abstract class Feature
         new OwedWorkFeature(),
         new OutboxWorkFeature(),
         new PutBacksFeature(),
+        new SteeringFeature(),
         new TransitFeature(),
     ];
 

@@ -39,6 +39,7 @@ internal enum EntityTable : byte
     Erasures = (byte)'y',
     DeadLetters = (byte)'z',
     PutBacks = (byte)'{',
+    Pauses = (byte)'|',
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

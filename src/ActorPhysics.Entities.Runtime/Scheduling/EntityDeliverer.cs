@@ -1,11 +1,15 @@
+using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 
@@ -83,9 +87,16 @@ internal sealed class EntityDeliverer(EntityCaller caller)
             default:
                 // The receiver had no receipt when this attempt began, by whichever clock.
                 ulong began = attempt.BeganAt.MillisecondsSince(new LogTime(2 * ClockSkew.MaxMs));
-                return SentAt(AttemptResult.Failed(DeadLetters.Describe(item, reply.Reason)), began);
+                AttemptResult failed = WaitsForBuild(item.Call, reply) ? AttemptResult.Postponed() : AttemptResult.Failed("");
+                failed.Settlement.Reason = DeadLetters.Describe(item, reply.Reason);
+                return SentAt(failed, began);
         }
     }
+
+    /// <summary>A step or a schedule that this build lacks is never given up, since a rollback may last for days.</summary>
+    private static bool WaitsForBuild(EntityCall call, CallReply reply) => reply.Failure == (uint)EntityFailure.UnknownRequest
+        && (call.Message is { Name: StepDue.MessageName } or { StepTag: not 0, Answer: not null }
+            || Ascii.Equals(EntityRequests.TypeOf(call.Key.Span), ScheduleEntity.TypeName));
 
     private static ServiceAnswer AnswerOf(CallReply reply) => reply switch
     {

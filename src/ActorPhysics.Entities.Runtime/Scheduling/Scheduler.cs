@@ -69,7 +69,9 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         settlement.Attempts = attempt.Item.Attempts + (result.IsPostponed || attempt.Item.Ending != Ending.None ? 0u : 1u);
         if (settlement.Kind == SettlementKind.Retry)
         {
-            settlement.Reason = "";
+            // The shard keeps the last reason, so the log needs each only once. That of an erased entity must not reach it.
+            bool isNews = settlement.Reason != attempt.Item.LastFailure && attempt.Item.AfterErasure == 0;
+            settlement.Reason = isNews ? settlement.Reason : "";
             settlement.RetryAt = time.UnixMilliseconds + (ulong)Math.Ceiling(PauseAfter(attempt, result, time).TotalMilliseconds);
         }
 

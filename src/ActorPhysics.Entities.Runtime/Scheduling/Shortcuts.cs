@@ -20,6 +20,11 @@ internal static class Shortcuts
             return EndOf(attempt, Ending.Deadline);
         }
 
+        if (SteeringFeature.IsPaused(view.Tables, attempt.Owner))
+        {
+            return AttemptResult.Postponed();
+        }
+
         if (item.Call.Origin is not { } firing)
         {
             return null;

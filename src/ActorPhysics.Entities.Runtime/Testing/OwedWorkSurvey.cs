@@ -41,6 +41,9 @@ internal sealed class OwedWorkSurvey
     /// <summary>Changes whenever an entity comes to owe something.</summary>
     public long Revision { get; private set; }
 
+    /// <summary>The first later time at which something falls due, in Unix milliseconds.</summary>
+    public ulong NextDue { get; private set; } = EntityRequests.MaxTime;
+
     /// <summary>Call it on the node's loop.</summary>
     public static OwedWorkSurvey Take(NodeCore node, Action<EffectId> endAtDeadline)
     {
@@ -50,6 +53,8 @@ internal sealed class OwedWorkSurvey
             survey.AddGroup(group);
         }
 
+        IEnumerable<ScheduleDeclaration> undeclared = (node.Entities as EntityRuntime)?.Schedules.Where(schedule => !schedule.IsDone) ?? [];
+        survey._owed.AddRange(undeclared.Select(schedule => $"The schedule '{schedule.Name}' is not declared yet."));
         return survey;
     }
 
@@ -91,6 +96,7 @@ internal sealed class OwedWorkSurvey
             .Where(effect => !replica.Outbox.Paused.Contains(OwedQueues.Of(effect)))
             .Take(MaxLanesOfQueue)
             .Select(effect => $"The effect {effect.Id} of '{group.Name}' has not reached '{effect.Destination}'."));
+        NoteDue((replica.Engine.State.Machine as ITimedMachine)?.NextDue.UnixMilliseconds ?? 0);
         if (replica.Engine.State.Machine is ITimedMachine timed && timed.NextDue <= _logTime)
         {
             _owed.Add($"A timer or deadline of '{group.Name}' is due.");
@@ -110,9 +116,12 @@ internal sealed class OwedWorkSurvey
     private void AddQueue(ReplicaActor replica, EntityTables tables, string queue)
     {
         var runtime = (EntityRuntime)_node.Entities!;
+        IEnumerable<(ByteString Key, LaneRow Row)> waiting =
+            LanesOf(tables, queue, LaneState.Waiting).Where(lane => !SteeringFeature.IsPaused(tables, EntityKeys.EntityOf(lane.Key.Span)));
+        NoteDue(waiting.Select(lane => lane.Row.Rank).FirstOrDefault());
         IEnumerable<(ByteString, LaneRow)> due = LanesOf(tables, queue, LaneState.Ending)
             .Concat(LanesOf(tables, queue, LaneState.Ready).Take(MaxLanesOfQueue))
-            .Concat(LanesOf(tables, queue, LaneState.Waiting).Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(lane.Row)).Take(MaxLanesOfQueue));
+            .Concat(waiting.Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(lane.Row)).Take(MaxLanesOfQueue));
         var hastened = new Settlements();
         foreach ((ByteString key, LaneRow lane) in due)
         {
@@ -137,6 +146,8 @@ internal sealed class OwedWorkSurvey
         }
     }
 
+    private void NoteDue(ulong time) => NextDue = time > _handlerTimeMs ? Math.Min(NextDue, time) : NextDue;
+
     private bool IsRetryDue(LaneRow lane) => lane.Rank <= _logTime.UnixMilliseconds;
 
     /// <summary>
@@ -144,5 +155,5 @@ internal sealed class OwedWorkSurvey
     /// waits for a dead timer has no such end.
     /// </summary>
     private bool IsOnlyPostponed(LaneRow lane) =>
-        lane.Head.Attempts == 0 && lane.Head.Call.NotBefore <= _handlerTimeMs && lane.Rank != EntityRequests.MaxTime;
+        lane.Head is { Attempts: 0, LastFailure: "" } && lane.Head.Call.NotBefore <= _handlerTimeMs && lane.Rank != EntityRequests.MaxTime;
 }

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Reflection;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Entities.Events;
@@ -7,6 +8,8 @@ namespace ActorPhysics.Entities.Events;
 /// <summary>Finds the class of a stored event by its name, in the assembly of the type that a reader asks for.</summary>
 internal static class EventClasses<TEvent>
 {
+    private static readonly string StepEvent = EventCodec.NameOf(typeof(StepEntered));
+
     private static readonly FrozenDictionary<string, Type[]> ByName = typeof(TEvent).Assembly.GetTypes()
         .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false })
         .GroupBy(EventCodec.NameOf, StringComparer.Ordinal)
@@ -18,7 +21,7 @@ internal static class EventClasses<TEvent>
     {
         [] => null,
         [var only] => only,
-        null when name == EntityRequests.PutBackEvent => null,
+        null when name == EntityRequests.PutBackEvent || name == StepEvent || typeof(TEvent) == typeof(StepEntered) => null,
         null => throw new EntityException(
             EntityFailure.UnknownRequest,
             $"The assembly {Name.Name}, which holds {typeof(TEvent).Name}, has no class for the event {name} in this build. "

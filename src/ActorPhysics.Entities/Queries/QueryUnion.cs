@@ -10,6 +10,10 @@ namespace ActorPhysics.Entities.Queries;
 /// <param name="mark">Begins each token of this query. A place follows it.</param>
 internal sealed class QueryUnion(QueryPart[] parts, byte[] mark)
 {
+    /// <summary>The only part, if its tails are the entities' keys; otherwise null.</summary>
+    public QueryPart? InOrderOfIds =>
+        parts is [var only] && (only is not OrderedPart { Plan: var plan } || plan.Equal.Length == plan.Index.Members.Length) ? only : null;
+
     public static EntityException WrongToken() =>
         new(EntityFailure.InvalidRequest, "The token is of no page of this query. Ask for each page with the same values.");
 

@@ -6,6 +6,7 @@ using System.Text;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
@@ -27,6 +28,7 @@ internal sealed class EntityType
     // Null if this process has only the contracts. It then describes each request when it first meets it.
     private readonly ObjectFactory? _create;
     private readonly ConcurrentDictionary<Type, Handler> _contracts = [];
+    private readonly ProcessType? _process;
     private readonly bool _needsServices;
     private readonly bool _hasSteps;
     private readonly byte[] _stamp;
@@ -61,6 +63,7 @@ internal sealed class EntityType
         : this(types, name, EntityClasses.StateOf(entity))
     {
         Class = entity;
+        _process = ProcessType.Of(entity, State);
         Collections = CollectionType.DeclaredBy(entity);
         _create = ActivatorUtilities.CreateFactory(entity, []);
         _needsServices = entity.GetConstructors().Any(each => each.GetParameters().Length > 0);
@@ -73,6 +76,12 @@ internal sealed class EntityType
         if (_byName.Count == 0)
         {
             throw new NotSupportedException("It has no method named Handle or HandleAsync.");
+        }
+
+        foreach (Handler ofStep in _process?.Answers.Append(new Handler(typeof(StepDue)) { Name = StepDue.MessageName }) ?? [])
+        {
+            _byName.TryAdd(ofStep.Name, ofStep);
+            _byMessage.TryAdd(ofStep.Message, ofStep);
         }
     }
 
@@ -91,6 +100,8 @@ internal sealed class EntityType
 
     /// <summary>False if only the nodes can run its handlers.</summary>
     public bool HasCode => _create is not null;
+
+    public bool IsProcess => _process is not null;
 
     /// <summary>Whether a node has confirmed the name of a type without code.</summary>
     public bool IsKnownToNodes { get; set; }
@@ -115,6 +126,16 @@ internal sealed class EntityType
     public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name);
 
     public Handler HandlerNamed(string name) => _byName.GetValueOrDefault(name) ?? throw NoHandler(name);
+
+    /// <exception cref="EntityException">No handler takes the answer. A step takes only that to its own request.</exception>
+    public void RequireMethod(string answer)
+    {
+        if (!HandlerNamed(answer).HasMethod)
+        {
+            throw new EntityException(
+                EntityFailure.UnknownRequest, $"Only a step of '{Name}' takes {answer}. Name that step with 'then', or add a handler.");
+        }
+    }
 
     /// <summary>The same failure, with the entity's name. The original is its inner exception.</summary>
     public EntityException About(string id, EntityException fault) => new(fault.Failure, $"Entity '{Name}/{id}': {fault.Message}", fault);
@@ -230,10 +251,12 @@ internal sealed class EntityType
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value)
         {
             Copies = copies,
+            Entities = services.Entities,
             Logger = services.Flows.Logger,
             Cause = message.Context,
             Items = stored.Items ?? EntityItems.None,
         };
+        context.Process = _process is null ? null : new StepRunner(_process, context, message);
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create!, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Entities.Types;
@@ -18,6 +19,8 @@ internal sealed class EntityTypes
     private readonly ConcurrentDictionary<(string Name, Type? State), EntityType> _contracts = [];
 
     public IReadOnlyList<EntityType> All => _all;
+
+    public SortedDictionary<string, DeclaredSchedule> Schedules { get; } = new(StringComparer.Ordinal);
 
     public CronWarnings CronWarnings { get; } = new();
 
@@ -43,6 +46,25 @@ internal sealed class EntityTypes
         return _all.Find(each => each.Name == name || each.Class == entity) is { } taken
             ? throw new ArgumentException($"{taken.Class.Name} is registered as '{taken.Name}' already.", nameof(name))
             : Describe(entity, name);
+    }
+
+    public void AddSchedule(string name, DeclaredSchedule schedule)
+    {
+        RequireName(name, "a schedule");
+        if (!_all.Exists(type => type.Class == schedule.Receiver))
+        {
+            throw new ArgumentException($"Call AddEntity<{schedule.Receiver.Name}> before you add the schedule '{name}'.", nameof(name));
+        }
+
+        if (!Schedules.TryAdd(name, schedule))
+        {
+            throw new ArgumentException($"There is a schedule '{name}' already.", nameof(name));
+        }
+
+        if (Schedules.Count == 1)
+        {
+            Add(typeof(ScheduleEntity), ScheduleEntity.TypeName);
+        }
     }
 
     public EntityType Require(Type entity)
@@ -94,12 +116,12 @@ internal sealed class EntityTypes
         HasOnlyContracts ? $"This client has no entity classes, so it needs the name of the type for {what}, as in Get(\"order\", id)." :
         $"No entity type for {what} is registered in this build. Call AddEntity. Registered are: {string.Join(", ", _all.Select(type => type.Name).DefaultIfEmpty("none"))}.");
 
-    private static void RequireName(string name)
+    private static void RequireName(string name, string subject = "an entity type")
     {
         if (name is not { Length: > 0 and <= LongestName }
             || !name.All(each => char.IsAsciiLetterLower(each) || char.IsAsciiDigit(each) || each is '-' or '.'))
         {
-            throw new ArgumentException($"'{name}' is no name for an entity type: use 1 to {LongestName} of a-z, 0-9, '-' and '.'.", nameof(name));
+            throw new ArgumentException($"'{name}' is no name for {subject}: use 1 to {LongestName} of a-z, 0-9, '-' and '.'.", nameof(name));
         }
     }
 

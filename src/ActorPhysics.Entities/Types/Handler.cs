@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Types;
 /// <summary>One <c>Handle</c> method, with the codecs of its message and its reply.</summary>
 internal sealed class Handler
 {
-    // Both are null in a client that has only the contracts.
+    // Both are null in a client that has only the contracts, and for the messages of steps.
     private readonly MethodInvoker? _invoker;
     private readonly Func<object?, ValueTask<object?>>? _await;
     private readonly ValueCodec _request;
@@ -60,8 +60,24 @@ internal sealed class Handler
         }
     }
 
+    /// <summary>Describes the answer that a step of a process takes.</summary>
+    /// <exception cref="NotSupportedException">Its request cannot be JSON.</exception>
+    public Handler(ParameterInfo answer)
+    {
+        Message = answer.ParameterType;
+        Name = AnswerName(Message.GenericTypeArguments[0]);
+        _readAnswer = ServiceAnswers.ReaderFor(answer);
+        _request = ValueCodec.Of(Message.GenericTypeArguments[0], JsonRole.Request);
+        if (_request.Problem is { } problem)
+        {
+            throw new NotSupportedException($"{answer.Member.Name}({Name}): {problem}");
+        }
+    }
+
     /// <summary>Travels with each message, and is stored with timers.</summary>
-    public string Name { get; }
+    public string Name { get; init; }
+
+    public bool HasMethod => _invoker is not null;
 
     public Type Message { get; }
 

@@ -2,6 +2,7 @@ using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
@@ -27,7 +28,18 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public string Id => id;
     public DateTimeOffset Now => now;
     public bool Exists => exists;
-    public object State { get; set; } = state;
+    public object State
+    {
+        get;
+        set
+        {
+            field = value;
+            Process?.CopyStepTo((ProcessState)value);
+        }
+    } = state;
+
+    /// <summary>Null unless the entity is a process.</summary>
+    public StepRunner? Process { get; set; }
     public Outcome Outcome { get; } = new();
 
     /// <summary>As the handler finds them.</summary>
@@ -43,6 +55,9 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     /// <summary>Of the message that is handled.</summary>
     public MessageContext? Cause { get; init; }
+
+    /// <inheritdoc cref="HandlerServices.Entities"/>
+    public EntityClient? Entities { get; init; }
 
     public ILogger? Logger { get; init; }
 
@@ -73,35 +88,12 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public void SetCronTimer(string name, string cron, string timeZone, object message)
     {
-        var schedule = new Schedule { Cron = Names.Require(cron, "cron expression"), TimeZone = Names.Require(timeZone, "time zone") };
-        ulong due;
-        try
-        {
-            // .NET ignores the case of an id that it has cached, which the next process has not.
-            string known = TimeZoneInfo.FindSystemTimeZoneById(timeZone).Id;
-            schedule.TimeZone = known.Equals(timeZone, StringComparison.OrdinalIgnoreCase) ? known : timeZone;
-            due = Calendar.FindNext(schedule, NowMs);
-        }
-        catch (FormatException fault)
-        {
-            // Cronos quotes a zero character where the expression ends too early.
-            string reason = fault.Message.Replace("\0", "", StringComparison.Ordinal);
-            throw new ArgumentException($"'{cron}' is no cron expression of five or six fields. {reason}", nameof(cron));
-        }
-        catch (TimeZoneNotFoundException fault)
-        {
-            throw new ArgumentException(
-                $"This machine knows no time zone '{timeZone}'. A container may lack the package tzdata. "
-                + "With InvariantGlobalization, .NET knows only the names of its own operating system.",
-                nameof(timeZone),
-                fault);
-        }
-
+        Schedule schedule = Calendar.Parse(cron, timeZone, NowMs, out ulong due);
         Outcome.Timers.Add(new TimerRow
         {
             Name = name,
             Message = Encode(type, message),
-            Due = due != 0 ? due : throw new ArgumentException($"The time '{cron}' never comes.", nameof(cron)),
+            Due = due,
             SetAt = NowMs,
             Schedule = schedule,
         });
@@ -130,13 +122,15 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public void CancelTimer(string name) => Outcome.Timers.Add(new TimerRow { Name = name });
 
-    public void Send(Type entity, string to, object message) => Outcome.Sends.Add(SendOf(entity, to, message));
+    public void Send(Type entity, string to, object message) => Add(Prepare(entity, to, message));
+
+    public void Add(PreparedSend send) => Outcome.Sends.Add(Note(send));
 
     public void Ask(Type entity, string to, object request, TimeSpan timeout)
     {
         ArgumentNullException.ThrowIfNull(request);
         RequireHandler(request.GetType(), Handler.AnswerName(request.GetType()));
-        Outcome.Sends.Add(QuestionOf(entity, to, request, timeout));
+        Add(PrepareQuestion(entity, to, request, timeout));
     }
 
     public void AskAll(Type entity, Type request, (string Id, object Request)[] requests, TimeSpan timeout)
@@ -149,7 +143,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         }
 
         var answers = new Send { Entity = type.KeyOf(id), Message = new Message { Name = name, Context = MessageContexts.Capture(Cause) } };
-        answers.Questions.AddRange(requests.Select(each => QuestionOf(entity, each.Id, each.Request, timeout)));
+        answers.Questions.AddRange(requests.Select(each => Note(PrepareQuestion(entity, each.Id, each.Request, timeout))));
         foreach (Send question in answers.Questions)
         {
             question.Message.Context = null;
@@ -192,6 +186,17 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public void Call(string destination, object request, CallOptions? options)
     {
+        PreparedSend call = PrepareCall(destination, request, options);
+        if (call.Send.WantsAnswer)
+        {
+            type.RequireMethod(call.Send.Message.Name);
+        }
+
+        Add(call);
+    }
+
+    public PreparedSend PrepareCall(string destination, object request, CallOptions? options)
+    {
         ArgumentNullException.ThrowIfNull(request);
         if (OwedQueues.IsOfEntities(Names.Require(destination, "destination")))
         {
@@ -199,10 +204,10 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         }
 
         bool wantsAnswer = Handler.ReplyTypeOf(request.GetType()) is not null;
-        string name = wantsAnswer ? type.HandlerNamed(Handler.AnswerName(request.GetType())).Name : request.GetType().Name;
+        string name = wantsAnswer ? Handler.AnswerName(request.GetType()) : request.GetType().Name;
         Message message = ServiceRequests.ToMessage(name, request);
         message.Context = MessageContexts.Capture(Cause);
-        Outcome.Sends.Add(new Send
+        var call = new Send
         {
             Destination = destination,
             Message = message,
@@ -210,35 +215,45 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Name = options?.Name is null ? "" : Names.Require(options.Name, "call's name"),
             Deadline = options?.Deadline is { } deadline ? Math.Max(1, RoundedUp(deadline - DateTimeOffset.UnixEpoch)) : 0,
             IsUnordered = options?.IsUnordered ?? false,
-        });
-        Copies?.Sent.Add((null, destination, ServiceRequests.Read(request.GetType(), message.Json.Memory)));
+        };
+        object? copy = Copies is null ? null : ServiceRequests.Read(request.GetType(), message.Json.Memory);
+        return new PreparedSend(call, Entity: null, destination, copy);
+    }
+
+    public PreparedSend PrepareQuestion(Type entity, string to, object request, TimeSpan timeout)
+    {
+        PreparedSend question = Prepare(entity, to, request);
+        question.Send.WantsAnswer = true;
+        if (timeout != Timeout.InfiniteTimeSpan)
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, DateTimeOffset.MaxValue - now);
+            question.Send.Deadline = Math.Max(1, RoundedUp(now + timeout - DateTimeOffset.UnixEpoch));
+        }
+
+        return question;
     }
 
     public void CancelCall(string name) => Outcome.Sends.Add(new Send { Cancel = name });
 
-    private Message Encode(EntityType receiver, object message)
+    public Message Encode(EntityType receiver, object message)
     {
         Message encoded = receiver.HandlerOf(message).Encode(message);
         encoded.Context = MessageContexts.Capture(Cause);
         return encoded;
     }
 
-    private Send SendOf(Type entity, string to, object message)
+    private PreparedSend Prepare(Type entity, string to, object message)
     {
         EntityType target = type.Types.Require(entity);
         var send = new Send { Entity = target.KeyOf(to), Message = Encode(target, message) };
-        Copies?.Sent.Add((entity, to, target.HandlerOf(message).Decode(send.Message)));
-        return send;
+        return new PreparedSend(send, entity, to, Copies is null ? null : target.HandlerOf(message).Decode(send.Message));
     }
 
-    private Send QuestionOf(Type entity, string to, object request, TimeSpan timeout)
+    private Send Note(PreparedSend prepared)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, DateTimeOffset.MaxValue - now);
-        Send send = SendOf(entity, to, request);
-        send.WantsAnswer = true;
-        send.Deadline = Math.Max(1, RoundedUp(now + timeout - DateTimeOffset.UnixEpoch));
-        return send;
+        Copies?.Sent.Add((prepared.Entity, prepared.Target, prepared.Copy!));
+        return prepared.Send;
     }
 
     private void RequireHandler(Type request, string answer)
@@ -248,7 +263,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             throw new ArgumentException($"{request.Name} has no reply to wait for. Make it an IRequest<T>, or use Send.", nameof(request));
         }
 
-        type.HandlerNamed(answer);
+        type.RequireMethod(answer);
     }
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Schedules;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -74,7 +75,8 @@ internal sealed class HandlerRun(
         throw new InvalidOperationException(OutsideHandler);
     }
 
-    private async ValueTask HandleAsync(Entity entity) => _reply = await handler.InvokeAsync(entity, request).ConfigureAwait(true);
+    private async ValueTask HandleAsync(Entity entity) =>
+        _reply = await (context.Process?.HandleAsync(entity, handler, request) ?? handler.InvokeAsync(entity, request)).ConfigureAwait(true);
 
     private ValueTask FilterAsync(IEntityFilter[] filters, Entity entity)
     {
@@ -92,7 +94,8 @@ internal sealed class HandlerRun(
             using (_flow.Detach())
             {
                 entity = (Entity)create(scope is { } scoped ? services with { Application = scoped.ServiceProvider } : services, arguments: null);
-                filters = services.HasFilters ? [.. (scope?.ServiceProvider ?? services).GetServices<IEntityFilter>()] : [];
+                bool isFiltered = services.HasFilters && entity is not ScheduleEntity;
+                filters = isFiltered ? [.. (scope?.ServiceProvider ?? services).GetServices<IEntityFilter>()] : [];
             }
 
             entity.CurrentRun = this;

@@ -24,6 +24,9 @@ internal sealed record HandlerServices(IServiceProvider? Application, TimeProvid
     /// <summary>The flow for the handler, from a caller that may have to abandon it. Without one, the handler has no time limit.</summary>
     public Flow? Flow { get; init; }
 
+    /// <summary>Null in a unit test.</summary>
+    public EntityClient? Entities { get; init; }
+
     public HandlerCause Cause { get; init; }
 
     public bool HasFilters { get; } = Application?.GetService<IServiceProviderIsService>()?.IsService(typeof(IEntityFilter)) == true;

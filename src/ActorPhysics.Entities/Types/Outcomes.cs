@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -18,7 +19,7 @@ internal static class Outcomes
     public static CallReply KeyReused => ReplyOf(new EntityException(EntityFailure.KeyReused, "The idempotency key was used for another request."));
 
     public static bool HasEffect(this Outcome outcome) =>
-        outcome is not { ChangeCase: Outcome.ChangeOneofCase.None, CancelsCalls: false, PutBack: null }
+        outcome is not { ChangeCase: Outcome.ChangeOneofCase.None, CancelsCalls: false, PutBack: null, Steering: Steering.None }
         || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count > 0;
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
@@ -61,7 +62,8 @@ internal static class Outcomes
 
     public static CallReply ReplyOf(Exception fault)
     {
-        string reason = fault is RefusedException or EntityException ? fault.Message : $"{fault.GetType().Name}: {fault.Message}";
+        string place = fault.Data[StepRunner.FailedStepKey] is string step ? $" in the step {step}" : "";
+        string reason = fault is RefusedException or EntityException ? fault.Message : $"{fault.GetType().Name}{place}: {fault.Message}";
         EntityFailure failure = (fault as EntityException)?.Failure ?? EntityFailure.HandlerFailed;
         return new CallReply
         {

@@ -94,6 +94,7 @@ internal sealed class ClusterPoll
         answer.Node.Name,
         answer.Node.Address,
         answer.Status?.Software,
+        answer.Status is { Application: not "" } ? answer.Status.Application : null,
         answer.Trouble,
         Replicas.Sum(group => group.Count(replica => replica.Answer.Node == answer.Node)),
         groups.Count(group => group.Leader == answer.Node.Name),

@@ -25,7 +25,8 @@ internal sealed record ClusterView(NodeRow[] Nodes, GroupRow[] Groups, CausalRow
 /// <param name="RestorePoint">The time of the last one; null if there is none.</param>
 internal sealed record ArchiveRow(string? RestorePoint, bool IsFailing);
 
-internal sealed record NodeRow(string Name, string Address, string? Software, string? Trouble, int Replicas, int Leads, CapacityRow? Capacity);
+internal sealed record NodeRow(
+    string Name, string Address, string? Software, string? Application, string? Trouble, int Replicas, int Leads, CapacityRow? Capacity);
 
 /// <summary>Room is what is left until a quota; null if it is unknown.</summary>
 /// <param name="StoredBytes">The newest snapshots and the retained logs.</param>

@@ -119,6 +119,9 @@ internal interface IEntityRuntime
     /// <summary>Delivers the timers, messages and calls of shards that still keep them in their outbox.</summary>
     OutboxDesk Outboxes { get; }
 
+    /// <inheritdoc cref="NodeStatus.Application"/>
+    string Build { get; }
+
     /// <summary>A replica of a shard applied something, or its role changed.</summary>
     void OnReplicaMoved(ReplicaActor replica);
 

@@ -52,6 +52,7 @@ internal sealed class StatusReporter(NodeCore node)
             GrowsConfigGroup = node.Control?.Policy.GrowsConfigGroup ?? false,
             Archive = node.Archive?.Status,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
+            Application = only == default ? node.Entities?.Build ?? "" : "",
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
             Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],
             ConfiguredGroups = only == default ? [.. node.Options.Groups.Select(group => group.Id)] : [],

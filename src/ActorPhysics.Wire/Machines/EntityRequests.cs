@@ -60,6 +60,9 @@ internal static class EntityRequests
     /// <summary>From this version on, an erasure leaves a tombstone and reaches owed work, and an entity can be put back whole.</summary>
     public const int TombstoneVersion = 11;
 
+    /// <summary>From this version on, an answer keeps its step's tag, owed work keeps its last failure, and an entity can be paused.</summary>
+    public const int ProcessVersion = 12;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
@@ -114,6 +117,7 @@ internal static class EntityRequests
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
             Operation.DetailsBefore => hasKey && request.DetailsBefore >= 0,
             Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
+            Operation.Report => request is { Key.IsEmpty: true, Report.Now: < MaxTime } && IsKey(request.Report.Prefix.Span),
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
             Operation.Feed => request.Key.IsEmpty
                 && (request.Feed!.OperationCase == StreamRequest.OperationOneofCase.ReadClock
@@ -133,23 +137,16 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
-        if (command is { EraseResult: not null } or { PutBackPage: not null } or { Commit.HasExpectedErasure: true })
-        {
-            return TombstoneVersion;
-        }
-
-        int version = command.Close is not null ? SchedulerVersion
+        int version = command is { EraseResult: not null } or { PutBackPage: not null } or { Commit.HasExpectedErasure: true } ? TombstoneVersion
+            : command.Close is not null ? SchedulerVersion
             : command.Commit is { OrderedIndexes.Count: > 0 } or { DroppedIndexes.Count: > 0 } ? EventsVersion
             : 1;
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            if (NeedsTombstoneVersion(outcome))
-            {
-                return TombstoneVersion;
-            }
-
-            int needed = NeedsEventsVersion(outcome) ? EventsVersion
+            int needed = NeedsProcessVersion(outcome) ? ProcessVersion
+                : NeedsTombstoneVersion(outcome) ? TombstoneVersion
+                : NeedsEventsVersion(outcome) ? EventsVersion
                 : outcome.HasPatch || outcome.Collections.Count > 0 ? PatchVersion
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
@@ -187,6 +184,9 @@ internal static class EntityRequests
             return null;
         }
     }
+
+    private static bool NeedsProcessVersion(Outcome outcome) =>
+        outcome.Steering != Steering.None || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.Message is { StepTag: not 0 }));
 
     private static bool NeedsTombstoneVersion(Outcome outcome) => outcome is { CancelsCalls: true } or { PutBack: not null }
         || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.AfterErasure != 0));
@@ -234,7 +234,7 @@ internal static class EntityRequests
     private static bool IsValid(Outcome outcome) =>
         IsValid(outcome.Origin)
             && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
-        && outcome is not { Erases: true, Deleted: false }
+        && outcome is { Steering: >= Steering.None and <= Steering.Resume } and not { Erases: true, Deleted: false }
         && (outcome.PutBack is null || ((outcome.HasState || outcome.HasPatch) && IsValid(outcome.PutBack)))
         && (outcome.Events.Count == 0 || outcome.Events.All(static each => each.Name.Length > 0))
         && (outcome.Collections.Count == 0 || outcome.Collections.All(IsValid))

@@ -35,6 +35,9 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>Which nodes are members of another Akka cluster than this one, in words; empty if it knows of none.</summary>
     internal string ClusterSplit { get; init; } = "";
 
+    /// <summary>The build of the assemblies with its entities; empty if it has none, and from release 0.4.0 and earlier.</summary>
+    internal string Application { get; init; } = "";
+
     internal ImmutableArray<NodeProblem> Problems { get; init; } = [];
 
     /// <summary>Empty from release 0.3.0 and earlier.</summary>
@@ -251,6 +254,7 @@ internal static class StatusMapping
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
             ClusterSplit = status.ClusterSplit,
+            Application = status.Application,
             Problems = { status.Problems.Select(ToMessage) },
             Foundings = { status.Foundings.Select(founding => founding.ToMessage()) },
             Leaderless = { status.Leaderless.Select(ToMessage) },
@@ -282,6 +286,7 @@ internal static class StatusMapping
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
         ClusterSplit = message.ClusterSplit,
+        Application = message.Application,
         Problems = message.Problems.Count == 0 ? [] : [.. message.Problems.Select(FromMessage)],
         Foundings = message.Foundings.Count == 0 ? [] : [.. message.Foundings.Select(FoundingStatus.FromMessage)],
         Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],

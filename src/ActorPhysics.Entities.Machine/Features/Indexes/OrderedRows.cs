@@ -77,6 +77,13 @@ internal static class OrderedRows
         }
     }
 
+    /// <summary>Walks up an index, between two positions.</summary>
+    public static StoreCursor Between(EntityTables tables, string index, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        byte[] head = HeadOf(index, prefix, isDescending: false);
+        return tables.Store.Scan([.. head, .. from], [.. head, .. to]);
+    }
+
     /// <summary>It ends with the length of the entity's key, by which a split finds that.</summary>
     private static byte[] KeyOf(string index, byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
         [.. HeadOf(index, entity, isDescending), .. PositionOf(sortKey, entity, isDescending), (byte)(entity.Length >> 8), (byte)entity.Length];

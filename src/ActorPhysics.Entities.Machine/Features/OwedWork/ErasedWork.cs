@@ -76,6 +76,7 @@ internal static class ErasedWork
             return;
         }
 
+        item.LastFailure = "";
         bool cancels = step.Rest.CancelsCalls && !OwedQueues.IsOfEntities(item.Queue);
         if (item.Call.Origin is { } firing)
         {

@@ -77,8 +77,7 @@ internal static class Questions
         answer.Entity = Encoding.UTF8.GetString(asked[(EntityRequests.TypeOf(asked).Length + 1)..]);
         if (question.Gather == 0)
         {
-            var message = new Message { Name = AnswerName(request.Name), Json = request.Json, Answer = answer, Context = request.Context };
-            Sends.Answer(tables, context, entity, question, message);
+            Sends.Answer(tables, context, entity, question, Sends.WithAnswer(request, AnswerName(request.Name), answer));
         }
         else
         {

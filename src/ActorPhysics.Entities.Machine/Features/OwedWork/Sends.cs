@@ -90,11 +90,12 @@ internal static class Sends
         else if (end.Answer is { } answer)
         {
             answer.Name = item.Name;
-            Message request = item.Call.Message;
-            var message = new Message { Name = request.Name, Json = request.Json, Answer = answer, Context = request.Context };
-            Answer(tables, context, entity, item, message);
+            Answer(tables, context, entity, item, WithAnswer(item.Call.Message, item.Call.Message.Name, answer));
         }
     }
+
+    public static Message WithAnswer(Message request, string name, ServiceAnswer answer) =>
+        new() { Name = name, Json = request.Json, Answer = answer, Context = request.Context, StepTag = request.StepTag };
 
     /// <summary>Queues the answer to a call or question for the entity that has made it.</summary>
     public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer) =>

@@ -30,6 +30,12 @@ internal static class SettleCommand
         item.SentAt = end.IsInDoubt ? 0 : Math.Max(item.SentAt, end.SentAt);
         if (end.Kind == SettlementKind.Retry)
         {
+            if (end.Reason.Length > 0 && context.MachineVersion >= EntityRequests.ProcessVersion
+                && ErasedWork.MarkOf(tables, EntityKeys.EntityOf(key), item) == 0)
+            {
+                item.LastFailure = end.Reason;
+            }
+
             tables.Lanes.Retry(key, lane, end.RetryAt);
             return;
         }
@@ -40,6 +46,7 @@ internal static class SettleCommand
             return;
         }
 
+        item.LastFailure = "";
         tables.Lanes.RemoveHead(context, key, lane);
         if (item.Call.Origin is null)
         {

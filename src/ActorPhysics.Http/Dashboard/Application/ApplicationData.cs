@@ -5,6 +5,7 @@ using ActorPhysics.Entities;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 
@@ -20,7 +21,7 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
         ServeAsync(context, viewer.FiguresRefusal, ApplicationViews.Default.ApplicationView, query => ReadOverviewAsync(query, viewer));
 
     public Task ServeSearchAsync(HttpContext context, Viewer viewer) =>
-        ServeAsync(context, viewer.EntitiesRefusal, ApplicationViews.Default.SearchView, SearchAsync);
+        ServeAsync(context, viewer.EntitiesRefusal, ApplicationViews.Default.SearchView, query => SearchAsync(query, viewer));
 
     public Task ServeEntityAsync(HttpContext context, Viewer viewer) =>
         ServeAsync(context, viewer.EntitiesRefusal, ApplicationViews.Default.EntityView, query => ReadEntityAsync(query, viewer));
@@ -90,12 +91,19 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             activity.ListConsumers(showsData: viewer.EntitiesRefusal is null));
     }
 
-    private async Task<SearchView> SearchAsync(IQueryCollection query)
+    private async Task<SearchView> SearchAsync(IQueryCollection query, Viewer viewer)
     {
         ByteString prefix = KeyOf(query, "prefix");
         ByteString after = query.ContainsKey("after") ? KeyOf(query, "after") : ByteString.Empty;
-        EntityReader reader = await OpenReaderAsync().ConfigureAwait(false);
-        return await reader.SearchAsync(prefix, after).ConfigureAwait(false);
+        EntityShards shards = await FindShardsAsync().ConfigureAwait(false);
+        SearchView found = await new EntityReader(shards).SearchAsync(prefix, after).ConfigureAwait(false);
+        var report = new ReadReport
+        {
+            Prefix = ByteString.CopyFromUtf8($"{query["type"]}/"),
+            Now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
+            Step = query["step"].ToString(),
+        };
+        return found with { Report = await ReportReader.ReadAsync(shards, report, viewer.OutboxRefusal).ConfigureAwait(false) };
     }
 
     private async Task<EntityView> ReadEntityAsync(IQueryCollection query, Viewer viewer)
@@ -107,13 +115,13 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             throw new ViewRefusedException(StatusCodes.Status400BadRequest, "before is the number of an event");
         }
 
-        EntityReader reader = await OpenReaderAsync().ConfigureAwait(false);
+        var reader = new EntityReader(await FindShardsAsync().ConfigureAwait(false));
         return await reader.ReadAsync(key, before, viewer.OutboxRefusal).ConfigureAwait(false);
     }
 
-    private async Task<EntityReader> OpenReaderAsync() => new(
+    private async Task<EntityShards> FindShardsAsync() =>
         (await poller.LatestAsync().ConfigureAwait(false)).Shards
-        ?? throw new ViewRefusedException(StatusCodes.Status503ServiceUnavailable, "the config group names no shards of entities"));
+        ?? throw new ViewRefusedException(StatusCodes.Status503ServiceUnavailable, "the config group names no shards of entities");
 
     private sealed class Surveys(ClusterSource source, ClusterPoll poll)
     {

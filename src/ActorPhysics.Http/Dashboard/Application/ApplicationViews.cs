@@ -49,7 +49,18 @@ internal sealed record ConsumerRow(
 internal sealed record StuckEvent(EntityName Entity, long Number);
 
 /// <param name="Next">The id after which the next page begins; null on the last.</param>
-internal sealed record SearchView(FoundRow[] Rows, string? Next);
+/// <param name="Report">Null while a shard runs an earlier release.</param>
+internal sealed record SearchView(FoundRow[] Rows, string? Next, ReportView? Report = null);
+
+/// <param name="Processes">Those in the chosen step, or else the overdue ones.</param>
+internal sealed record ReportView(Listing<StepRow> Steps, Listing<WaitingRow> Processes, Listing<FailingRow> Failures, Listing<EntityName> Paused);
+
+/// <param name="HasMore">Whether the count is a lower bound.</param>
+internal sealed record StepRow(string Step, long Count, bool HasMore);
+
+internal sealed record WaitingRow(EntityName Entity, string Step, ulong SinceMs);
+
+internal sealed record FailingRow(EntityName Entity, string Reason, uint Attempts, ulong SinceMs, bool IsGivenUp);
 
 /// <param name="Preview">The beginning of the state.</param>
 internal sealed record FoundRow(EntityName Entity, string Preview, int StateBytes, ulong ChangedAtMs);
@@ -58,6 +69,7 @@ internal sealed record FoundRow(EntityName Entity, string Preview, int StateByte
 internal sealed record EntityView(
     string Group,
     StateView? State,
+    bool IsPaused,
     Listing<TimerView> Timers,
     Listing<PendingRow> Pending,
     Listing<DeadLetterRow> DeadLetters,
@@ -74,7 +86,7 @@ internal sealed record CollectionSize(string Name, bool IsList, long Count);
 internal sealed record TimerView(string Name, string Request, ulong DueAtMs, ulong PeriodMs, string? Cron, bool IsFired, bool IsDead);
 
 /// <param name="Receiver">Null for a call to another system.</param>
-internal sealed record PendingRow(string Queue, EntityName? Receiver, string Request, ulong SinceMs, uint Attempts);
+internal sealed record PendingRow(string Queue, EntityName? Receiver, string Request, ulong SinceMs, uint Attempts, string? LastFailure);
 
 /// <param name="Name">Empty for the mark of an erasure.</param>
 internal sealed record EventView(long Number, string Name, ulong AtMs, string Json);

@@ -40,11 +40,13 @@ internal sealed class EntityReader(EntityShards shards)
         Listing<DeadLetterRow> dead = outboxRefusal is null
             ? (await OwedSurvey.ReadAsync(shards, [shard]).ConfigureAwait(false)).ListDeadOf(StoredText.NameOf(key.Span))
             : new([], $"Not shown: {outboxRefusal}.");
+        PendingRow[] pending = [.. details.Pending.OrderBy(item => item.Since).Select(item => RowOf(item, showsFailure: outboxRefusal is null))];
         return new EntityView(
             shard.Group.Value.ToString(CultureInfo.InvariantCulture),
             details.Row.Version == 0 ? null : ViewOf(details.Row),
+            details.IsPaused,
             new([.. details.Timers.OrderBy(timer => timer.Due).Select(ViewOf)], details.HasMoreTimers ? "The entity has more timers." : null),
-            new([.. details.Pending.OrderBy(item => item.Since).Select(RowOf)], details.HasMorePending ? "The entity owes more." : null),
+            new(pending, details.HasMorePending ? "The entity owes more." : null),
             dead,
             [.. details.Events.Select(ViewOf)],
             details.HasOlderEvents);
@@ -75,8 +77,13 @@ internal sealed class EntityReader(EntityShards shards)
         return new FoundRow(StoredText.NameOf(row.Key.Span), preview, row.State.Length, ChangeTimeOf(row));
     }
 
-    private static PendingRow RowOf(PendingWork item) =>
-        new(item.Queue, item.Receiver.IsEmpty ? null : StoredText.NameOf(item.Receiver.Span), item.Request, item.Since, item.Attempts);
+    private static PendingRow RowOf(PendingWork item, bool showsFailure) => new(
+        item.Queue,
+        item.Receiver.IsEmpty ? null : StoredText.NameOf(item.Receiver.Span),
+        item.Request,
+        item.Since,
+        item.Attempts,
+        showsFailure && item.LastFailure.Length > 0 ? item.LastFailure : null);
 
     private static StateView ViewOf(EntityRow row) => new(
         StoredText.Format(row.State, isIndented: true),

@@ -39,12 +39,17 @@ interface ConsumerRow {
 }
 interface StuckEvent { entity: EntityName; number: number }
 
-interface SearchView { rows: FoundRow[]; next: string | null }
+interface SearchView { rows: FoundRow[]; next: string | null; report: ReportView | null }
+interface ReportView { steps: Listing<StepRow>; processes: Listing<WaitingRow>; failures: Listing<FailingRow>; paused: Listing<EntityName> }
+interface StepRow { step: string; count: number; hasMore: boolean }
+interface WaitingRow { entity: EntityName; step: string; sinceMs: number }
+interface FailingRow { entity: EntityName; reason: string; attempts: number; sinceMs: number; isGivenUp: boolean }
 interface FoundRow { entity: EntityName; preview: string; stateBytes: number; changedAtMs: number }
 
 interface EntityView {
   group: string;
   state: StateView | null;
+  isPaused: boolean;
   timers: Listing<TimerView>;
   pending: Listing<PendingRow>;
   deadLetters: Listing<DeadLetterRow>;
@@ -54,5 +59,5 @@ interface EntityView {
 interface StateView { json: string; version: string; bytes: number; changedAtMs: number; collections: CollectionSize[] }
 interface CollectionSize { name: string; isList: boolean; count: number }
 interface TimerView { name: string; request: string; dueAtMs: number; periodMs: number; cron: string | null; isFired: boolean; isDead: boolean }
-interface PendingRow { queue: string; receiver: EntityName | null; request: string; sinceMs: number; attempts: number }
+interface PendingRow { queue: string; receiver: EntityName | null; request: string; sinceMs: number; attempts: number; lastFailure: string | null }
 interface EventView { number: number; name: string; atMs: number; json: string }

@@ -18,7 +18,7 @@ export function showEntity(entity) {
     return;
   }
 
-  render("entity-note");
+  render("entity-note", entity.isPaused ? note("This entity is paused. Its timers, messages and calls wait for 'entities resume'.") : null);
   render("state", ...entity.state ? stateOf(entity.state, entity.group) : [note("This entity does not exist, or has been deleted.")]);
   render("timers", ...listing(entity.timers, "It has no timers.", timerTable));
   render("pending", ...listing(entity.pending, "It owes nothing.", pendingTable));
@@ -65,7 +65,7 @@ const timerTable = rows => table(["Timer", "Request", "Fires"], ["Due"], rows.ma
 /** @param {PendingRow[]} rows */
 const pendingTable = rows => table(["To", "Request"], ["Attempts", "Since"], rows.map(item => [
   item.receiver ? entityWithType(item.receiver) : queueName(item.queue),
-  detailed(className(item.request), item.queue === "$timers" ? "from a timer" : null),
+  detailed(className(item.request), item.lastFailure ?? (item.queue === "$timers" ? "from a timer" : null)),
   number(item.attempts),
   moment(item.sinceMs),
 ]));

@@ -47,7 +47,7 @@ export function showOverview({ nodes, groups, causalSpaces, findings, checked, c
   render("nodes", table(["Node", "State"], ["Replicas", "Leads"], nodes.map(node => [
     detailed(node.name, node.address),
     ...node.trouble === null
-      ? [detailed(badge("good", "up"), node.software), number(node.replicas), number(node.leads)]
+      ? [detailed(badge("good", "up"), [node.application, node.software].filter(Boolean).join(" on ")), number(node.replicas), number(node.leads)]
       : [detailed(badge("bad", "no answer"), node.trouble), "–", "–"],
   ])));
   showSpaces(groups, causalSpaces);

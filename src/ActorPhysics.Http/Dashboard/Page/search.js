@@ -1,6 +1,7 @@
 // Lists the entity types, and finds the entities of one by the beginning of their ids.
 import { html, render } from "./dom.js";
 import { entityLink } from "./entity-widgets.js";
+import { showReport } from "./report.js";
 import { moment, plain } from "./text.js";
 import { linkTo, linkToView, note, number, route, size, table } from "./widgets.js";
 
@@ -13,6 +14,7 @@ export function showSearch(cluster, found) {
   const withoutTypes = cluster.entities ? "There are no entities." : "A shard did not answer, or you may not read it.";
   render("entities", cluster.entities?.length ? typeTable(cluster.entities, type) : note(withoutTypes));
   render("found-title", type ?? "Search");
+  showReport(typeof found === "string" ? null : found.report);
   if (type === null || typeof found === "string") {
     render("found", note(type === null ? withoutTypes : String(found)));
     return;

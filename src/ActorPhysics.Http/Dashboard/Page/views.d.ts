@@ -13,7 +13,16 @@ interface ClusterView {
 interface ArchiveRow { restorePoint: string | null; isFailing: boolean }
 interface ConsumerLag { space: string; stream: string; consumer: string; events: number }
 interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }
-interface NodeRow { name: string; address: string; software: string | null; trouble: string | null; replicas: number; leads: number; capacity: CapacityRow | null }
+interface NodeRow {
+  name: string;
+  address: string;
+  software: string | null;
+  application: string | null;
+  trouble: string | null;
+  replicas: number;
+  leads: number;
+  capacity: CapacityRow | null;
+}
 interface CapacityRow { storedBytes: number; largestStateBytes: number; diskRoomBytes: number | null; memoryRoomBytes: number | null; quotaReached: string | null }
 interface CausalRow { name: string; running: number; members: number; lag: number; writes: number | null; unreachable: string[] }
 interface FindingRow { title: string; group: string | null; evidence: string; advice: string }

@@ -1,0 +1,97 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>Reads the two indexes that the state of every process has, without the application's classes.</summary>
+internal static class StepReports
+{
+    private const int MaxCountOfStep = 10_000;
+
+    private static readonly string ByStep = SortKeys.NameOf([(SortKind.Text, "step"), (SortKind.Time, "stepSince")]);
+    private static readonly string ByOverdue = SortKeys.NameOf([(SortKind.Time, "overdueAt")]);
+
+    public static void AddTo(TypeReport report, EntityTables tables, ReadReport query)
+    {
+        ReadOnlySpan<byte> prefix = query.Prefix.Span;
+        if (tables.FindType(prefix) is not { } type || IndexRows.Find(type, ByStep) is not { } index)
+        {
+            return;
+        }
+
+        report.IsIncomplete = !index.BuildFrom.IsEmpty || IndexRows.Find(type, ByOverdue) is not { BuildFrom.IsEmpty: true };
+        for (byte[] from = SortKeys.AnyValue; report.Steps.Count < TypeReports.MaxRows && CountFirst(tables, prefix, from) is { } step;)
+        {
+            report.Steps.Add(step);
+            from = EntityKeys.After(KeyOf(step.Step));
+        }
+
+        byte[] now = SortKeys.OfTicks(DateTimeOffset.FromUnixTimeMilliseconds((long)query.Now).UtcTicks);
+        StoreCursor row = query.Step.Length > 0
+            ? InStep(tables, prefix, query.Step)
+            : OrderedRows.Between(tables, ByOverdue, prefix, SortKeys.AnyValue, now);
+        while ((report.HasMoreProcesses = row.MoveNext()) && report.Processes.Count < TypeReports.MaxRows)
+        {
+            report.Processes.Add(Describe(tables, EntityKeys.EntityOf(row.Key)));
+        }
+    }
+
+    private static byte[] KeyOf(string step) => SortKeys.OfText(Encoding.UTF8.GetBytes(step));
+
+    private static StoreCursor InStep(EntityTables tables, ReadOnlySpan<byte> prefix, string step) =>
+        OrderedRows.Between(tables, ByStep, prefix, KeyOf(step), EntityKeys.After(KeyOf(step)));
+
+    /// <summary>Counts the first step from a position on. Null if there is none.</summary>
+    private static StepCount? CountFirst(EntityTables tables, ReadOnlySpan<byte> prefix, byte[] from)
+    {
+        StoreCursor first = OrderedRows.Between(tables, ByStep, prefix, from, [byte.MaxValue]);
+        if (!first.MoveNext())
+        {
+            return null;
+        }
+
+        var step = new StepCount { Step = Describe(tables, EntityKeys.EntityOf(first.Key)).Step };
+        StoreCursor row = InStep(tables, prefix, step.Step);
+        while ((step.HasMore = row.MoveNext()) && step.Count < MaxCountOfStep)
+        {
+            step.Count++;
+        }
+
+        return step;
+    }
+
+    private static ProcessRow Describe(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        ReadOnlySpan<byte> state = tables.RowOf(entity).State.Span;
+        return new ProcessRow
+        {
+            Key = ByteString.CopyFrom(entity),
+            Step = TextOf(state, "step"u8),
+            Since = TimeOf(TextOf(state, "stepSince"u8)),
+            OverdueAt = TimeOf(TextOf(state, "overdueAt"u8)),
+        };
+    }
+
+    private static ulong TimeOf(string text) =>
+        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+            ? (ulong)Math.Max(0, time.ToUnixTimeMilliseconds())
+            : 0;
+
+    /// <summary>Empty unless the member is a string.</summary>
+    private static string TextOf(ReadOnlySpan<byte> state, ReadOnlySpan<byte> member)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(state);
+            return reader.Read() && IndexRows.TryEnter(ref reader, member) ? reader.GetString() ?? "" : "";
+        }
+        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
+        {
+            return "";
+        }
+    }
+}

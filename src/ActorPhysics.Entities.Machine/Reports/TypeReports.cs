@@ -1,0 +1,87 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>Finds a type's paused entities, and its failing work. It reads a bounded number of rows, and says if there are more.</summary>
+internal static class TypeReports
+{
+    public const int MaxRows = 100;
+
+    private const int MaxRead = 2000;
+    private const int MaxBytesRead = 4 * 1024 * 1024;
+
+    public static TypeReport Read(EntityTables tables, ReadReport query)
+    {
+        var report = new TypeReport();
+        foreach (QueueRow queue in tables.Queues.Rows)
+        {
+            AddFailures(report, query, ReadWaiting(tables, queue.Name));
+        }
+
+        AddFailures(report, query, ReadDead(tables));
+        byte[] prefix = SteeringFeature.KeyOf(query.Prefix.Span);
+        StoreCursor paused = tables.Store.Scan(prefix, EntityKeys.After(prefix));
+        while ((report.HasMorePaused = paused.MoveNext()) && report.Paused.Count < MaxRows)
+        {
+            report.Paused.Add(ByteString.CopyFrom(EntityKeys.EntityOf(paused.Key)));
+        }
+
+        if (query.Now != 0)
+        {
+            StepReports.AddTo(report, tables, query);
+        }
+
+        return report;
+    }
+
+    private static void AddFailures(TypeReport report, ReadReport query, IEnumerable<(FailureRow Row, int Bytes)> candidates)
+    {
+        int read = 0;
+        int bytesRead = 0;
+        foreach ((FailureRow row, int bytes) in candidates)
+        {
+            if (report.Failures.Count == MaxRows || read++ == MaxRead || bytesRead >= MaxBytesRead)
+            {
+                report.MayHaveMoreFailures = true;
+                return;
+            }
+
+            bytesRead += bytes;
+            row.Key = IsWanted(row.Key.Span) ? row.Key : row.Owner;
+            if (IsWanted(row.Key.Span) && row.Work.LastFailure.Length > 0)
+            {
+                report.Failures.Add(row);
+            }
+        }
+
+        bool IsWanted(ReadOnlySpan<byte> key) =>
+            key.StartsWith(query.Prefix.Span) && (query.Id.IsEmpty || key[query.Prefix.Length..].SequenceEqual(query.Id.Span));
+    }
+
+    private static IEnumerable<(FailureRow, int)> ReadWaiting(EntityTables tables, string queue)
+    {
+        StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, LaneState.Waiting), OwedKeys.IndexEnd(queue, LaneState.Waiting));
+        while (row.MoveNext())
+        {
+            OwedItem item = tables.Lanes.Find(OwedKeys.LaneOfIndex(row.Key))!.Head;
+            yield return (RowOf(row.Key, item), item.CalculateSize());
+        }
+    }
+
+    private static IEnumerable<(FailureRow, int)> ReadDead(EntityTables tables)
+    {
+        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
+        {
+            DeadRow dead = DeadRow.Parser.ParseFrom(row.Value);
+            FailureRow failure = RowOf(row.Key, dead.Item);
+            failure.Work.LastFailure = dead.Reason;
+            failure.DeadLetter = EffectIds.Decode(dead.Item.Id).ToString();
+            yield return (failure, row.Value.Length);
+        }
+    }
+
+    private static FailureRow RowOf(ReadOnlySpan<byte> key, OwedItem item) =>
+        new() { Key = item.Call.Key, Owner = ByteString.CopyFrom(EntityKeys.EntityOf(key)), Work = EntityInspection.Describe(item) };
+}

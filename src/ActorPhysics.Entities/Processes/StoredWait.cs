@@ -1,0 +1,28 @@
+using System.Globalization;
+
+namespace ActorPhysics.Entities.Processes;
+
+/// <summary>A wait as the state has it, such as <c>when HasResult then Settle</c>. Commas part several.</summary>
+/// <param name="Subject">The name of the condition, the tag of the answer, or the delay.</param>
+internal sealed record StoredWait(string Kind, string Subject, string Then)
+{
+    public const string Condition = "when";
+    public const string Answer = "answer";
+    public const string Delay = "after";
+
+    private const string Separator = ", ";
+
+    public static string SubjectOf(ulong tag) => tag.ToString("x", CultureInfo.InvariantCulture);
+
+    public static string Join(IEnumerable<StoredWait> waits) => string.Join(Separator, waits);
+
+    /// <exception cref="EntityException">The text was changed by hand.</exception>
+    public static StoredWait[] AllOf(ProcessState state) =>
+        Array.ConvertAll(state.GetWaits().Split(Separator, StringSplitOptions.RemoveEmptyEntries), Parse);
+
+    public override string ToString() => $"{Kind} {Subject} then {Then}";
+
+    private static StoredWait Parse(string text) => text.Split(' ') is [(Condition or Answer or Delay) and var kind, var subject, "then", var then]
+        ? new StoredWait(kind, subject, then)
+        : throw new EntityException(EntityFailure.IncompatibleState, $"The process waits for '{text}', which this build does not understand.");
+}
