@@ -72,6 +72,11 @@ public sealed class EntityAnalyzer : DiagnosticAnalyzer
             }
         }
 
+        if (StepCheck.IsProcess(type))
+        {
+            new StepCheck(code, findings).Run(type);
+        }
+
         foreach (IMethodSymbol method in type.GetMembers().OfType<IMethodSymbol>().Where(RepeatedCode.NeedsTransaction))
         {
             CheckBody(RepeatedCode.OfTransaction(method, code), code, findings);

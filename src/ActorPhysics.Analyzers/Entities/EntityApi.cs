@@ -7,6 +7,8 @@ namespace ActorPhysics.Analyzers.Entities;
 internal static class EntityApi
 {
     public const string Entity = "ActorPhysics.Entities.Entity";
+    public const string Process = "ActorPhysics.Entities.Processes.Process";
+    public const string Step = "ActorPhysics.Entities.Processes.Step";
     public const string Actions = "ActorPhysics.Entities.EntityActions";
     public const string Client = "ActorPhysics.Entities.EntityClient";
     public const string Ref = "ActorPhysics.Entities.EntityRef";

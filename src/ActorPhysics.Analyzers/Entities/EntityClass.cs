@@ -48,7 +48,8 @@ internal sealed class EntityClass(INamedTypeSymbol type, SourceCode code)
     /// The compiler does not see the private and internal methods of a compiled class. Such a method can take the message only if that class's
     /// assembly knows the message's type, or gets it as a type argument.
     /// </summary>
-    private bool MayHide(MessageType message) => type.AndBases().TakeWhile(each => each.FullName() != EntityApi.Entity).Any(each =>
-        each.TypeKind == TypeKind.Error
-        || (each.DeclaringSyntaxReferences.IsEmpty && (each.IsGenericType || !code.Declares(message.Type))));
+    private bool MayHide(MessageType message) =>
+        type.AndBases().TakeWhile(each => each.FullName() is not (EntityApi.Entity or EntityApi.Process)).Any(each =>
+            each.TypeKind == TypeKind.Error
+            || (each.DeclaringSyntaxReferences.IsEmpty && (each.IsGenericType || !code.Declares(message.Type))));
 }

@@ -38,8 +38,12 @@ internal static class EntityRules
         "AP0107", "A handler or transaction does not await a task",
         "{0} does not await {1}, so it may end before that work does. {2}");
 
+    public static readonly DiagnosticDescriptor BadStep = Rule(
+        "AP0108", "A step of a process cannot work",
+        "{0}. {1}");
+
     public static ImmutableArray<DiagnosticDescriptor> All =>
-        [Rules.Failed, NoHandler, BadHandler, Unhandled, Unanswered, Forgotten, SideEffect, NotAwaited];
+        [Rules.Failed, NoHandler, BadHandler, Unhandled, Unanswered, Forgotten, SideEffect, NotAwaited, BadStep];
 
     private static DiagnosticDescriptor Rule(string id, string title, string message) =>
         new(id, title, $"{message} ({Page}).", "ActorPhysicsEntities", DiagnosticSeverity.Info, isEnabledByDefault: true);

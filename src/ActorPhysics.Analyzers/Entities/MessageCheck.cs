@@ -32,10 +32,12 @@ internal sealed class MessageCheck(SourceCode code, Findings findings)
             case (EntityApi.Ref or EntityApi.Http, "AskAsync"):
                 RequireHandler(Named(EntityApi.GetBefore(call, code)?.TargetMethod.TypeArguments[0]), message, place);
                 break;
+            case (EntityApi.Tester, "AnswerAsync") when StepCheck.IsProcess(method.ContainingType.TypeArguments[0]):
+                break;
             case (EntityApi.Tester, "AskAsync" or "AnswerAsync"):
                 RequireHandler(Named(method.ContainingType.TypeArguments[0]), message, place);
                 break;
-            case (EntityApi.Entity, "Send"):
+            case (EntityApi.Entity, "Send") or (EntityApi.Process, "Ask"):
                 RequireHandler(Named(method.TypeArguments[0]), message, place);
                 break;
             case (EntityApi.Entity, "SetTimer" or "SetTimerAt" or "SetCronTimer"):

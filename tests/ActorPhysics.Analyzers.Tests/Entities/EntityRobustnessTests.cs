@@ -12,7 +12,11 @@ public sealed class EntityRobustnessTests
         var stock = entities.Get<Stock>("a"); _ = stock.AskAsync(new Tick()); _seen.Add(_next++); Call("cards", new Charge(1));
         this.AskAll<Stock, Reserve>([], default); await entities.TransactAsync(async each => await http.SendAsync(new(HttpMethod.Put, "/")));
         """,
-        "static int _next; readonly List<int> _seen = []; int Count { get; set; } public void Handel(Tick tick) { } long Handle(Reserve _) => 1;");
+        "static int _next; readonly List<int> _seen = []; int Count { get; set; } public void Handel(Tick tick) { } long Handle(Reserve _) => 1;")
+        + """
+        class S : ActorPhysics.Entities.Processes.ProcessState;
+        class P : ActorPhysics.Entities.Processes.Process<S> { void Handle(Go go) => Call("a", new Charge(1), then: End); }
+        """;
 
     [Fact]
     public void Every_rule_is_a_suggestion_outside_the_category_of_machines_that_the_manual_explains()
