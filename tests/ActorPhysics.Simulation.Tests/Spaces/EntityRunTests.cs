@@ -14,7 +14,7 @@ public sealed class EntityRunTests
         {
             "TwoActivations", "Crash", "Partition", "WallJump", "Split", "Merge", "Restored", "CallRefused", "CallInDoubt", "HandlerFailed", "KeyRepeated", "KeyReused", "Deletion",
             "TimerFired", "MessageHandled", "AnswerHandled", "TransactionCommitted", "WatchResumed", "Lookup", "ListAtOneMoment",
-            "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut",
+            "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
         };
         for (ulong seed = 1; seed <= 60 && missing.Count > 0; seed++)
         {
