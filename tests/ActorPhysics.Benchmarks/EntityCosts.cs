@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client.Control;
@@ -148,12 +149,14 @@ internal static class EntityCosts
             + $"{(GC.GetTotalAllocatedBytes() - allocated) / Measured / 1024:F0} KiB allocated");
     }
 
-    private static EntityClient EntitiesOf(TestCluster cluster) => cluster[1].GetActorPhysics().Entities.WithTimeout(TimeSpan.FromMinutes(5));
+    internal static EntityClient EntitiesOf(TestCluster cluster) => cluster[1].GetActorPhysics().Entities.WithTimeout(TimeSpan.FromMinutes(5));
 
-    private static Task<TestCluster> StartAsync(int shards = 4) => TestCluster.StartAsync(new TestClusterOptions
+    private static Task<TestCluster> StartAsync(int shards = 4) => StartAsync(machines => machines.AddEntity<Order>("order"), shards);
+
+    internal static Task<TestCluster> StartAsync(Action<StateMachineRegistry> register, int shards) => TestCluster.StartAsync(new TestClusterOptions
     {
         Nodes = 1,
-        Machines = (_, machines) => machines.AddEntity<Order>("order"),
+        Machines = (_, machines) => register(machines),
         Config = $$"""
             actorphysics {
               groups = [ { id = 1, name = config, machine = config, members = [1] } ]

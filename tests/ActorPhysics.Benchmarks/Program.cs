@@ -49,13 +49,15 @@ if (args is ["entities", "fill", var entities])
     return 0;
 }
 
-if (args is ["entities", var cost and ("queries" or "calls" or "split"), var size])
+if (args is ["entities", var cost and ("queries" or "calls" or "split" or "steps" or "job"), var size])
 {
     int count = int.Parse(size, CultureInfo.InvariantCulture);
     await (cost switch
     {
         "queries" => EntityCosts.QueriesAsync(count),
         "calls" => EntityCosts.CallsAsync(count),
+        "steps" => StepCost.CompareAsync(count),
+        "job" => JobCost.MeasureAsync(count),
         _ => EntityCosts.SplitAsync(count),
     });
     return 0;
