@@ -32,15 +32,15 @@ internal sealed class DiaryApp(IHost host) : IAsyncDisposable
     public static Task<DiaryApp> StartAsync(Func<CancellationToken, Task<string>> cards) => StartAsync(services =>
         services.ReplaceDestinations(effects => effects.AddService<Charge, string>("cards", (_, _, cancellation) => cards(cancellation))));
 
-    public static async Task<DiaryApp> StartWithAsync(Action<IServiceCollection> test, string hocon = "")
+    public static async Task<DiaryApp> StartWithAsync(Action<IServiceCollection> test, string hocon = "", Action<ActorPhysicsOptions>? more = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(TimeProvider.System).AddSingleton<Risk>().AddEntityClient().AddAkka("diaries", akka => akka
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
             .AddHocon($"akka.stdout-loglevel = off\n{hocon}", HoconAddMode.Prepend)
-            .WithActorPhysics(physics => physics.AddEntity<Diary>("diary").ConfigureEffects((effects, _) => effects
+            .WithActorPhysics(physics => (more ?? (_ => { }))(physics.AddEntity<Diary>("diary").ConfigureEffects((effects, _) => effects
                 .AddService<Charge, string>("cards", (_, _, _) => Task.FromResult("real receipt"))
-                .SetPolicy("cards", new() { MinBackoff = TimeSpan.FromMinutes(10), MaxBackoff = TimeSpan.FromMinutes(10) }))));
+                .SetPolicy("cards", new() { MinBackoff = TimeSpan.FromMinutes(10), MaxBackoff = TimeSpan.FromMinutes(10) })))));
         test(builder.Services);
         IHost host = builder.Build();
         await host.StartAsync();

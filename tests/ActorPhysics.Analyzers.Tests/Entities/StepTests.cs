@@ -1,4 +1,3 @@
-using ActorPhysics.Entities.Processes;
 using static ActorPhysics.Analyzers.Tests.Entities.EntityExample;
 
 namespace ActorPhysics.Analyzers.Tests.Entities;

@@ -1,3 +1,4 @@
+using ActorPhysics.Akka;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;
@@ -18,7 +19,7 @@ internal sealed class ParcelService : IAsyncDisposable
     private readonly int _port = LoopbackPorts.Find(1)[0];
     private volatile bool _isConsumerMended;
 
-    public ParcelService()
+    public ParcelService(Action<ActorPhysicsOptions>? configure = null)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -32,6 +33,7 @@ internal sealed class ParcelService : IAsyncDisposable
             physics.Archive = Path.Combine(_folder.FullName, "archive");
             physics.HttpAddress = $"127.0.0.1:{_port}";
             physics.AddEntity<Parcel>("parcel").ConfigureEffects((effects, _) => Parcel.AddCarriers(effects));
+            configure?.Invoke(physics);
         });
         App = builder.Build();
         App.Urls.Add("http://127.0.0.1:0");

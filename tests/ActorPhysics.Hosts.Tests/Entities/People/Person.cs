@@ -1,8 +1,5 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Protocol.Line.Effects;
-using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Hosts.Tests.Entities.People;
