@@ -11,6 +11,8 @@
 - { name: Maps and lists, href: entities-collections.md }
 - { name: Calls to other systems, href: entities-calls.md }
 - { name: "Ask other entities", href: entities-asking.md }
+- { name: Processes, href: entities-processes.md }
+- { name: Bulk jobs and schedules, href: entities-jobs.md }
 - { name: "Queries and unique values", href: entities-queries.md }
 - { name: "Events and reports", href: entities-events.md }
 - { name: "Erase a person's data", href: entities-erasure.md }
@@ -50,6 +52,7 @@
   items:
     - href: operations/monitoring.md
     - href: operations/dashboard.md
+    - href: operations/processes.md
     - href: operations/diagnosis.md
     - href: operations/clocks.md
     - href: operations/continuous-backup.md
@@ -114,6 +117,7 @@
     - href: design/loops-and-transport.md
     - href: design/membership.md
     - href: design/outbox.md
+    - href: design/processes.md
     - href: design/scheduler.md
     - href: design/http-keys.md
     - href: design/overload.md
