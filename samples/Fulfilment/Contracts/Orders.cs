@@ -1,3 +1,5 @@
+using ActorPhysics.Entities.Processes;
+
 namespace ActorPhysics.Samples.Fulfilment;
 
 public sealed record Line(string Article, uint Count);
@@ -7,22 +9,25 @@ public sealed record Place(string Customer, List<Line> Lines, string Card, TimeS
 
 public sealed record Approve;
 
-public enum Stage
+/// <summary>The names of the steps in which an order waits or ends.</summary>
+public static class OrderSteps
 {
-    Reserving,
-    Charging,
-    AwaitingApproval,
-    Shipped,
-    Refunding,
-    Cancelled,
+    public const string Reserving = nameof(Reserving);
+    public const string Charging = nameof(Charging);
+    public const string AwaitingApproval = nameof(AwaitingApproval);
+    public const string Shipped = nameof(Shipped);
+    public const string Refunding = nameof(Refunding);
+    public const string Cancelled = nameof(Cancelled);
 
     /// <summary>A charge is in doubt or a refund has failed, so somebody must ask the provider.</summary>
-    Unresolved,
+    public const string Unresolved = nameof(Unresolved);
+
+    public static IReadOnlyList<string> Open { get; } = [Reserving, Charging, AwaitingApproval, Refunding, Unresolved];
 }
 
 [OrderedIndex(nameof(Tenant), nameof(Customer), nameof(PlacedAt))]
-[OrderedIndex(nameof(Tenant), nameof(WaitingSince))]
-public sealed class OrderState
+[OrderedIndex(nameof(Tenant), nameof(Step), nameof(StepSince))]
+public sealed class OrderState : ProcessState
 {
     public string Tenant { get; set; } = "";
     public string Customer { get; set; } = "";
@@ -30,10 +35,7 @@ public sealed class OrderState
     public string Card { get; set; } = "";
     public TimeSpan ApprovalWindow { get; set; }
     public DateTimeOffset PlacedAt { get; set; }
-    public Stage Stage { get; set; }
-
-    /// <summary>When the order entered its stage, or null once it is shipped or cancelled.</summary>
-    public DateTimeOffset? WaitingSince { get; set; }
+    public bool IsReserved { get; set; }
     public long Cents { get; set; }
     public string? PaymentId { get; set; }
 }

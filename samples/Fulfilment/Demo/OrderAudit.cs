@@ -9,9 +9,9 @@ internal sealed class OrderAudit(Plan plan, EntityClient entities, ShopClient sh
     public async Task RunAsync(PaymentProvider provider)
     {
         await checks.CompareSoonAsync(
-            "each order has reached the stage that was planned for it",
-            plan.Orders.Select(order => (order.Id, FinalStage(order.Fate))),
-            async () => (await ListOrdersAsync()).Select(order => (order.Key, order.Value.Stage)));
+            "each order has reached the step that was planned for it",
+            plan.Orders.Select(order => (order.Id, FinalStep(order.Fate))),
+            async () => (await ListOrdersAsync()).Select(order => (order.Key, order.Value.Step!)));
         Dictionary<string, OrderState> orders = await ListOrdersAsync();
         await CheckStockAsync();
         CheckMoney(provider, orders);
@@ -21,12 +21,15 @@ internal sealed class OrderAudit(Plan plan, EntityClient entities, ShopClient sh
         await CheckMonthsAsync();
     }
 
-    private static Stage FinalStage(Fate fate) => fate switch
+    private static string FinalStep(Fate fate) => fate switch
     {
-        Fate.Approved => Stage.Shipped,
-        Fate.LeftWaiting => Stage.AwaitingApproval,
-        _ => Stage.Cancelled,
+        Fate.Approved => OrderSteps.Shipped,
+        Fate.LeftWaiting => OrderSteps.AwaitingApproval,
+        _ => OrderSteps.Cancelled,
     };
+
+    private static DateTimeOffset? WaitingSince(OrderState order) =>
+        order.Step is OrderSteps.Shipped or OrderSteps.Cancelled ? null : order.StepSince;
 
     private static string Story(Fate fate) => fate switch
     {
@@ -89,7 +92,7 @@ internal sealed class OrderAudit(Plan plan, EntityClient entities, ShopClient sh
     /// <summary>The demo does not last an hour, so it also asks for the orders that have waited longer than the median one.</summary>
     private async Task CheckStuckOrdersAsync(Dictionary<string, OrderState> orders)
     {
-        DateTimeOffset[] times = [.. orders.Values.Select(order => order.WaitingSince).OfType<DateTimeOffset>().Order()];
+        DateTimeOffset[] times = [.. orders.Values.Select(WaitingSince).OfType<DateTimeOffset>().Order()];
         DateTimeOffset median = times.ElementAtOrDefault(times.Length / 2);
         DateTimeOffset anHourAgo = DateTimeOffset.UtcNow.AddHours(-1);
         List<(string Tenant, string Order)> found = [];
@@ -103,7 +106,7 @@ internal sealed class OrderAudit(Plan plan, EntityClient entities, ShopClient sh
             "\"stuck orders\" agrees with a full list",
             from threshold in new[] { median, anHourAgo }
             from order in orders
-            where order.Value.WaitingSince < threshold
+            where WaitingSince(order.Value) < threshold
             select (order.Value.Tenant, order.Key),
             found);
     }

@@ -20,7 +20,7 @@ internal static class OrderRoutes
 
         // Answers once the order is paid, or has failed.
         routes.MapGet("/orders/{number}/checkout", (string number, CancellationToken aborted) =>
-            orders.WaitUntilAsync(Tenant.IdOf(number), order => order.Stage is not (Stage.Reserving or Stage.Charging), aborted));
+            orders.WaitUntilAsync(Tenant.IdOf(number), order => order.Step is not (OrderSteps.Reserving or OrderSteps.Charging), aborted));
 
         routes.MapGet("/orders/{number}/history", (string number, CancellationToken aborted) => entities.Events<IOrderEvent>(EntityTypes.Order)
             .HistoryAsync(Tenant.IdOf(number), cancellation: aborted)
@@ -35,7 +35,7 @@ internal static class OrderRoutes
         {
             DateTimeOffset threshold = since ?? DateTimeOffset.UtcNow.AddHours(-1);
             return orders
-                .Where(order => order.Tenant == Tenant.Current && order.WaitingSince < threshold)
+                .Where(order => order.Tenant == Tenant.Current && OrderSteps.Open.Contains(order.Step) && order.StepSince < threshold)
                 .ReadAsync(page: page, limit: PageSize, cancellation: aborted);
         });
     }

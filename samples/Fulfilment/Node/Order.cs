@@ -1,12 +1,11 @@
+using ActorPhysics.Entities.Processes;
+
 namespace ActorPhysics.Samples.Fulfilment;
 
-internal sealed record EndApprovalWindow;
-
 /// <summary>Reserves its lines, charges the card and waits for an approval. Then it ships, or undoes what it has done.</summary>
-internal sealed class Order : Entity<OrderState>
+internal sealed class Order : Process<OrderState>
 {
     private const int MaximumLines = 100;
-    private const string ApprovalTimer = "approval";
 
     private static readonly TimeSpan ReservationTimeout = TimeSpan.FromMinutes(5);
 
@@ -25,66 +24,28 @@ internal sealed class Order : Entity<OrderState>
             ApprovalWindow = place.ApprovalWindow,
             PlacedAt = Now,
         };
-        this.AskAll<Article, Reserve>(place.Lines.Select(line => (Tenant.IdOf(line.Article), new Reserve(Id, line.Count))), ReservationTimeout);
-        Enter(Stage.Reserving, new Placed(place.Customer));
+        this.Record(new Placed(place.Customer));
+        MoveTo(Reserving);
     }
 
     public void Handle(Answers<Reserve, long> prices)
     {
         if (prices.FirstOrDefault(price => price.Failure is not null)?.Failure is { } failure)
         {
-            Cancel(failure);
+            this.Record(new Cancelled(failure));
+            MoveTo(Cancelled);
             return;
         }
 
         State.Cents = prices.Sum(price => price.Reply);
-        Call(Payments.Destination, new Charge(Id, State.Card, State.Cents));
-        Enter(Stage.Charging, new Reserved(State.Cents));
-    }
-
-    public void Handle(Answer<Charge, Payment> charge)
-    {
-        if (charge.Failure is null)
-        {
-            State.PaymentId = charge.Reply!.PaymentId;
-            SetTimer(ApprovalTimer, State.ApprovalWindow, new EndApprovalWindow());
-            Enter(Stage.AwaitingApproval, new Paid(State.PaymentId));
-        }
-        else if (charge.IsInDoubt)
-        {
-            Enter(Stage.Unresolved, new Escalated(charge.Failure));
-        }
-        else
-        {
-            Cancel(charge.ErrorAs<CardError>()?.DeclineCode ?? charge.Failure);
-        }
+        State.IsReserved = true;
+        this.Record(new Reserved(State.Cents));
     }
 
     public void Handle(Approve _)
     {
-        Require(State.Stage == Stage.AwaitingApproval, "The order does not await an approval.");
-        CancelTimer(ApprovalTimer);
-        State.Lines.ForEach(line => Send<Article>(Tenant.IdOf(line.Article), new Ship(Id)));
-        Send<Shop>(Tenant.ShopId, new CountSale(State.Cents));
-        Enter(Stage.Shipped, new Shipped(State.Customer, State.Cents));
-    }
-
-    public void Handle(EndApprovalWindow _)
-    {
-        Call(Payments.Destination, new Refund(State.PaymentId!));
-        Enter(Stage.Refunding, new ApprovalMissed());
-    }
-
-    public void Handle(Answer<Refund, Payment> refund)
-    {
-        if (refund.Failure is null)
-        {
-            Cancel("not_approved");
-        }
-        else
-        {
-            Enter(Stage.Unresolved, new Escalated(refund.Failure));
-        }
+        Require(State.Step == nameof(AwaitingApproval), "The order does not await an approval.");
+        MoveTo(Shipped);
     }
 
     private static void Require(bool condition, string refusal)
@@ -95,16 +56,63 @@ internal sealed class Order : Entity<OrderState>
         }
     }
 
-    private void Cancel(string reason)
+    private Step Reserving()
     {
-        State.Lines.ForEach(line => Send<Article>(Tenant.IdOf(line.Article), new Release(Id)));
-        Enter(Stage.Cancelled, new Cancelled(reason));
+        this.AskAll<Article, Reserve>(State.Lines.Select(line => (Tenant.IdOf(line.Article), new Reserve(Id, line.Count))), ReservationTimeout);
+        return When(IsReserved, then: Charging).OverdueAfter(ReservationTimeout);
     }
 
-    private void Enter(Stage stage, IOrderEvent happened)
+    private bool IsReserved() => State.IsReserved;
+
+    private Step Charging() => Call(Payments.Destination, new Charge(Id, State.Card, State.Cents), then: Charged);
+
+    private Step Charged(Answer<Charge, Payment> charge)
     {
-        State.Stage = stage;
-        State.WaitingSince = stage is Stage.Shipped or Stage.Cancelled ? null : Now;
-        this.Record(happened);
+        if (charge.Failure is { } failure)
+        {
+            return charge.IsInDoubt ? Escalate(failure) : Cancel(charge.ErrorAs<CardError>()?.DeclineCode ?? failure);
+        }
+
+        State.PaymentId = charge.Reply!.PaymentId;
+        this.Record(new Paid(State.PaymentId));
+        return GoTo(AwaitingApproval);
+    }
+
+    private Step AwaitingApproval() => After(State.ApprovalWindow, then: Refunding);
+
+    private Step Refunding()
+    {
+        this.Record(new ApprovalMissed());
+        return Call(Payments.Destination, new Refund(State.PaymentId!), then: Refunded);
+    }
+
+    private Step Refunded(Answer<Refund, Payment> refund) => refund.Failure is null ? Cancel("not_approved") : Escalate(refund.Failure);
+
+    private Step Shipped()
+    {
+        State.Lines.ForEach(line => Send<Article>(Tenant.IdOf(line.Article), new Ship(Id)));
+        Send<Shop>(Tenant.ShopId, new CountSale(State.Cents));
+        this.Record(new Shipped(State.Customer, State.Cents));
+        return End();
+    }
+
+    private Step Cancelled()
+    {
+        State.Lines.ForEach(line => Send<Article>(Tenant.IdOf(line.Article), new Release(Id)));
+        return End();
+    }
+
+    private Step Unresolved() => End();
+
+    private Step Cancel(string reason)
+    {
+        this.Record(new Cancelled(reason));
+        return GoTo(Cancelled);
+    }
+
+    private Step Escalate(string reason)
+    {
+        this.Record(new Escalated(reason));
+        return GoTo(Unresolved);
     }
 }
