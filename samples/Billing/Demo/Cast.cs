@@ -1,0 +1,45 @@
+namespace ActorPhysics.Samples.Billing.Demo;
+
+/// <param name="LastStep">The step in which the customer's invoice should end.</param>
+internal sealed record Subscriber(string Id, string Card, string LastStep)
+{
+    public string Invoice => $"{Id}.{Cast.Month}";
+
+    public long Cents => Cast.FeeCents - (Cast.Credited.Contains(this) ? Cast.CreditCents : 0);
+}
+
+/// <summary>The customers of the demo, and what should become of their invoices.</summary>
+internal static class Cast
+{
+    public const string Plan = "basic";
+    public const long FeeCents = 1_550;
+    public const uint CreditCents = 200;
+
+    /// <summary>The demo bills a whole month after the trials in advance, so its amounts are the same on every date.</summary>
+    public static readonly string Month = Months.Of(DateTimeOffset.UtcNow.AddMonths(2));
+
+    public static readonly Subscriber Voided = new("voided", Cards.Slow, "Voided");
+    public static readonly Subscriber NewCard = new("new-card", Cards.Declined, "Paid");
+    public static readonly Subscriber Transfer = new("transfer", Cards.Declined, "Paid");
+    public static readonly Subscriber[] Defaulters = [.. Defaulting("defaulter", 4)];
+
+    /// <summary>They subscribe before the credit is given.</summary>
+    public static readonly Subscriber[] Credited = [.. Paying("credited", 60), Voided];
+
+    /// <summary>They get a final notice from the next build.</summary>
+    public static readonly Subscriber[] Notified = [.. Defaulters, NewCard, Transfer];
+
+    /// <summary>They subscribe during the rollback.</summary>
+    public static readonly Subscriber[] Latecomers = [.. Paying("latecomer", 12), .. Defaulting("late-defaulter", 2)];
+
+    public static readonly Subscriber[] All = [.. Credited, .. Notified, .. Latecomers];
+
+    private static IEnumerable<Subscriber> Paying(string name, int count)
+    {
+        string[] cards = [Cards.Good, Cards.WebhookBeforeReply, Cards.WebhookTwice, Cards.NoWebhook];
+        return Enumerable.Range(1, count).Select(i => new Subscriber($"{name}-{i}", cards[i % cards.Length], "Paid"));
+    }
+
+    private static IEnumerable<Subscriber> Defaulting(string name, int count) =>
+        Enumerable.Range(1, count).Select(i => new Subscriber($"{name}-{i}", Cards.Declined, "WrittenOff"));
+}

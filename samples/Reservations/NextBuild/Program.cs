@@ -1,1 +1,0 @@
-await ActorPhysics.Samples.Reservations.DemoNode.RunAsync(args);
