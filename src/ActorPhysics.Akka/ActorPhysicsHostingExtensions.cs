@@ -74,7 +74,7 @@ public static class ActorPhysicsHostingExtensions
             return builder;
         }
 
-        builder.AddSetup(hosted);
+        builder.AddSetup(hosted).WithExtension<SystemMark>();
         OutageLogging.AddTo(builder);
         builder.WithHealthCheck("actorphysics.live", (system, _, cancellation) => NodeHealthChecks.LiveAsync(system.GetActorPhysics(), cancellation), tags: ["live"]);
         builder.WithHealthCheck("actorphysics.ready", (system, _, cancellation) => NodeHealthChecks.ReadyAsync(system.GetActorPhysics(), cancellation), tags: ["ready"]);

@@ -17,6 +17,9 @@ internal sealed class HostedNode : Setup
     /// <summary>The persistence plugins use the node, which therefore needs a config group.</summary>
     public bool KeepsJournal { get; set; }
 
+    /// <summary>The actor system exists, and has its port. An application may ask for it before the host starts.</summary>
+    public bool HasSystem { get; set; }
+
     /// <summary>Gets the refusal of the start, which is then neither logged nor thrown. Null unless the program reports that itself.</summary>
     public TaskCompletionSource<Exception>? Refused { get; set; }
 

@@ -21,14 +21,19 @@ public static class StartRefusals
     internal static bool Is(Exception fault) =>
         fault is PhysicsConfigurationException or JournalUnfitException or NodeStartException or StorageException or TransportConfigurationException;
 
-    /// <summary>Call it before the actor system is created. The task completes only if the node refuses within Akka's hosted service.</summary>
+    /// <summary>Call it before the host starts. The task completes only if the node refuses within Akka's hosted service.</summary>
     /// <exception cref="PhysicsConfigurationException">The port of Akka.Remote is in use.</exception>
     public static Task<Exception> Intercept(IServiceProvider services)
     {
         var akka = services.GetRequiredService<AkkaConfigurationBuilder>();
         var refused = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
-        akka.Setups.OfType<HostedNode>().FirstOrDefault()?.Refused = refused;
-        ProbeRemoting(akka.Configuration.GetOrElse(Config.Empty));
+        HostedNode? node = akka.Setups.OfType<HostedNode>().FirstOrDefault();
+        node?.Refused = refused;
+        if (node is not { HasSystem: true })
+        {
+            ProbeRemoting(akka.Configuration.GetOrElse(Config.Empty));
+        }
+
         return refused.Task;
     }
 

@@ -7,6 +7,7 @@ using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Testing;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -56,6 +57,16 @@ public sealed class RefusedStartTests : IDisposable
 
         await AssertRefusedAsync("is no SQLite database", "text", "--Physics:Journal=Sql");
         await AssertRefusedAsync("is no SQLite database", "folder", "--Physics:Journal=Sql");
+    }
+
+    [Fact]
+    public async Task A_service_that_takes_its_client_before_the_start_is_not_refused_for_its_own_port()
+    {
+        await using WebApplication app = Service("early", [$"--Physics:Nodes:0=127.0.0.1:{LoopbackPorts.Find(1)[0]}"]);
+        app.Services.GetRequiredService<EntityClient>();
+
+        Assert.True(await app.TryStartActorPhysicsAsync(CancellationToken.None));
+        await app.StopAsync(CancellationToken.None);
     }
 
     [Fact]
