@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Entities;
-using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Hosts.Tests.Entities.People;
 
