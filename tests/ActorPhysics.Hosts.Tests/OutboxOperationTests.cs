@@ -124,7 +124,7 @@ public sealed class OutboxOperationTests : IDisposable
             """;
         await using HostCluster cluster = await StartAsync(Host.Standalone, nodes: 2, OneWithEach);
         await HostCluster.UntilLeadsAsync(await cluster.ConnectAsync(), new GroupId(1), new NodeId(2));
-        await HostCluster.UntilLeadsAsync(await cluster.ConnectAsync(), new GroupId(2), new NodeId(1));
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
         await cluster.KillAsync(2);
 
         CliResult pause = await CommandLine.RunAsync("outbox", "pause", "--all", "--nodes", $"{cluster.AddressOf(1)}", "--timeout", "2s");

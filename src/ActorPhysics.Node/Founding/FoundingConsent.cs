@@ -80,7 +80,12 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
     /// <summary>A node that has only shards names the founding of the config group that placed them.</summary>
     private static IEnumerable<GroupIncarnation> IncarnationsOf(GroupId group, NodeStatus status) =>
         status.Foundings.Where(founding => founding.Group == group).Select(founding => founding.Incarnation)
-            .Concat(status.Groups.Where(hosted => hosted.Group == group).Select(hosted => hosted.Incarnation));
+            .Concat(status.Groups.Where(hosted => hosted.Group == group && !WaitsToJoin(hosted, status)).Select(hosted => hosted.Incarnation));
+
+    /// <summary>An operator may add a member before the group has begun. Its empty replica must not keep the founders waiting for good.</summary>
+    private static bool WaitsToJoin(GroupStatus hosted, NodeStatus status) =>
+        hosted.Group != status.ConfigGroup && status.GroupsStarted >= status.GroupsToStart && hosted.LeaderEpoch == LeaderEpoch.None
+        && hosted.Replicas.Any(replica => replica is { IsLocal: true, Appended.Value: 0, StoppedBecause: "" });
 
     private bool MayFound(HostedGroup group, IReadOnlyList<NodeStatus> answers, TimeSpan askedAfter)
     {

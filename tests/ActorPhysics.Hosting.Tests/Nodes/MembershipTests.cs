@@ -338,6 +338,19 @@ public sealed class MembershipTests
         Assert.Empty((await cluster.SettledStatesAsync(nodes: [other, 3]))[1]);
     }
 
+    [Fact]
+    public async Task A_replica_that_is_ordered_before_the_founding_does_not_prevent_it()
+    {
+        await using var cluster = new TestCluster(nodes: 3, "groups = [ { id = 1, name = main, members = [1, 2] } ]");
+        await cluster.StartAsync(3);
+        ActorPhysicsClient client = await cluster.ConnectAsync(3);
+        Assert.Equal(ResponseOutcome.Ok, await HostAsync(cluster, client, node: 3, replica: 7));
+
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
+
+        Assert.InRange(await cluster.LeaderAsync(), 1, 2);
+    }
+
     private static NodeId Node(int number) => new((ulong)number);
 
     private static async Task<MembershipClient> MembersAsync(TestCluster cluster) => new(await cluster.ConnectAsync(), TestCluster.FirstGroup);
