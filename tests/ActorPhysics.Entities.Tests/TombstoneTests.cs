@@ -57,5 +57,16 @@ public sealed class TombstoneTests
         Assert.InRange(TimeSpan.FromMilliseconds(_shard.Now - TestShard.Start).TotalHours, 24, 37);
     }
 
+    [Fact]
+    public void No_call_is_attempted_between_the_steps_of_an_erasure_that_cancels_it()
+    {
+        var call = new Send { Destination = "cards", Message = new Message { Name = "Pay" } };
+        _shard.Commit(Person, new Outcome { Sends = { Enumerable.Repeat(call, 1000) } });
+
+        _shard.Commit(Person, new Outcome { Deleted = true, Erases = true, CancelsCalls = true });
+
+        Assert.Empty(_shard.Plan());
+    }
+
     private void Erase() => _shard.Commit(Person, new Outcome { Deleted = true, Erases = true });
 }

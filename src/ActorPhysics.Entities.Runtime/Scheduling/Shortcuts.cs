@@ -20,7 +20,7 @@ internal static class Shortcuts
             return EndOf(attempt, Ending.Deadline);
         }
 
-        if (SteeringFeature.IsPaused(view.Tables, attempt.Owner))
+        if (SteeringFeature.IsPaused(view.Tables, attempt.Owner) || ErasedWork.AwaitsCancellation(view.Tables, attempt.Owner, item))
         {
             return AttemptResult.Postponed();
         }

@@ -27,6 +27,11 @@ internal static class ErasedWork
             ? Answered
             : item.AfterErasure;
 
+    /// <summary>Whether the item is a call that the steps of an erasure have yet to cancel.</summary>
+    public static bool AwaitsCancellation(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
+        !tables.Erasures.IsEmpty && !OwedQueues.IsOfEntities(item.Queue)
+        && Tombstones.Find(tables, entity) is { CancelsCalls: true } erasure && item.Number < erasure.Clock;
+
     /// <summary>The followers come first, because one may become the head of its lane between two steps.</summary>
     public static ByteString StartOf(ReadOnlySpan<byte> entity) => ByteString.CopyFrom(EntityKeys.Owned(EntityTable.Followers, entity, []));
 
