@@ -18,7 +18,7 @@ public sealed class ProcessTests
     public async Task A_rollback_stops_only_the_processes_in_a_new_step_and_gives_none_up(Host host)
     {
         _isNextBuild = true;
-        await using HostCluster cluster = await StartAsync(host, "effects { max-attempts = 1, max-backoff = 1 s, timeout = 5 m }");
+        await using HostCluster cluster = await StartAsync(host, "effects { max-backoff = 1 s, timeout = 5 m }");
         await AskAsync(cluster, "new", new IssueBill("bad"));
         await BillsOf(cluster).WaitUntilAsync("new", bill => bill.Step == "Dun").WaitAsync(CommandLine.Patience);
 
@@ -27,7 +27,7 @@ public sealed class ProcessTests
         await AskAsync(cluster, "old", new IssueBill("good"));
         Assert.Equal("Paid", await EndOfAsync(cluster, "old"));
         FailingWork waiting = await FailureAsync(cluster);
-        Assert.Equal(("new", false), (waiting.Id, waiting.IsGivenUp));
+        Assert.Equal(("new", false, 0), (waiting.Id, waiting.IsGivenUp, waiting.Attempts));
         Assert.Contains("This build has no condition IsGoodCard", waiting.Reason, StringComparison.Ordinal);
 
         await DeployAsync(isNext: true);
