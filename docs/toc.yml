@@ -60,7 +60,7 @@
     - href: operations/verify.md
     - href: operations/archive-stores.md
     - href: operations/upgrades.md
-    - href: operations/earlier-releases.md
+    - href: upgrading.md
     - href: operations/capacity.md
     - href: operations/nodes.md
     - href: operations/membership.md
