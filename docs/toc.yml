@@ -38,6 +38,7 @@
 - { name: Primary-backup, href: primary-backup.md }
 - { name: Effects, href: operations/effects.md }
 - name: Run
+- { name: In ASP.NET Core, href: hosting.md }
 - { name: In Akka.NET, href: akka.md }
 - { name: The Akka cluster, href: akka-cluster.md }
 - { name: Storage on Akka.NET, href: akka-storage.md }
@@ -59,6 +60,11 @@
     - href: operations/backup.md
     - href: operations/verify.md
     - href: operations/archive-stores.md
+    - href: operations/archive-upkeep.md
+    - href: operations/backup-encryption.md
+    - href: operations/repair.md
+    - href: operations/scrub.md
+    - href: operations/consumers.md
     - href: operations/upgrades.md
     - href: upgrading.md
     - href: operations/capacity.md
@@ -72,6 +78,7 @@
 - name: Look up
 - { name: API by task, href: api.md }
 - { name: Command line, href: command-line.md }
+- { name: Options, href: options.md }
 - { name: Settings, href: operations/settings.md }
 - { name: Serialization, href: serialization.md }
 - { name: Limits, href: limits.md }
@@ -98,6 +105,7 @@
     - href: design/call-path.md
     - href: design/causal.md
     - href: design/checking.md
+    - href: design/copying.md
     - href: design/deployments.md
     - href: design/disk-storage.md
     - href: design/entities.md
