@@ -7,6 +7,7 @@
 - { name: Concepts, href: concepts.md }
 - name: Build
 - { name: Entities, href: entities.md }
+- { name: Model your service, href: entities-modelling.md }
 - { name: Async code and time limits, href: entities-handlers.md }
 - { name: Maps and lists, href: entities-collections.md }
 - { name: Calls to other systems, href: entities-calls.md }
