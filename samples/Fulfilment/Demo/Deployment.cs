@@ -58,11 +58,10 @@ internal sealed class Deployment : IDisposable
 
     private void StartNode(int node, string program) => _processes.Start($"node-{node}", program,
     [
+        "--urls=http://127.0.0.1:0",
         $"--Physics:NodeId={node}",
         $"--Physics:ClientAddress={_clientAddresses[node - 1]}",
         $"--Physics:ConnectionString=Data Source=node-{node}.db",
-        "--Physics:Journal=Wal",
-        "--Physics:DirectLink=true",
         .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
         $"--Payments:Url={_providerUrl}/",
         $"--Payments:Key={PaymentProvider.ApiKey}",
