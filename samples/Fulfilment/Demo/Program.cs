@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorPhysics.Samples;
 using ActorPhysics.Samples.Fulfilment.Demo;
 using Microsoft.AspNetCore.Builder;
 
@@ -19,23 +20,8 @@ await using WebApplication providerHost = await provider.StartAsync();
 using var ending = CancellationTokenSource.CreateLinkedTokenSource(providerHost.Lifetime.ApplicationStopping);
 ending.CancelAfter(TimeSpan.FromMinutes(10) + TimeSpan.FromSeconds(orders.Value / 2));
 
-string folder = Directory.CreateTempSubdirectory("fulfilment-").FullName;
-bool passed = false;
-try
+return await DemoRun.InTemporaryFolderAsync("fulfilment", async folder =>
 {
     using var deployment = new Deployment(folder, providerHost.Urls.Single());
-    passed = await new Scenario(new Plan(orders.Value), deployment, provider, ending.Token).RunAsync();
-}
-catch (Exception failure)
-{
-    Console.Error.WriteLine(failure is OperationCanceledException ? "The demo was stopped, or has run out of time." : failure);
-}
-
-if (!passed)
-{
-    Console.Error.WriteLine($"The data and logs are in {folder}.");
-    return 1;
-}
-
-Directory.Delete(folder, recursive: true);
-return 0;
+    return await new Scenario(new Plan(orders.Value), deployment, provider, ending.Token).RunAsync();
+});
