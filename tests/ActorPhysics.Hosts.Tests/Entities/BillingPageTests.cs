@@ -88,6 +88,14 @@ public sealed class BillingPageTests(Browser browser) : IClassFixture<Browser>, 
         _node?.Dispose();
     }
 
-    private Task PostAsync(string path, object body) => HostCluster.UntilAsync(async () => await Record.ExceptionAsync(async () =>
-        (await _http.SendAsync(new HttpRequestMessage(HttpMethod.Post, _url + path) { Content = JsonContent.Create(body), Headers = { { "Idempotency-Key", path } } })).EnsureSuccessStatusCode()) is null);
+    private Task PostAsync(string path, object body) =>
+        HostCluster.UntilAsync(async () => await Record.ExceptionAsync(() => PostOnceAsync(path, body)) is null);
+
+    private async Task PostOnceAsync(string path, object body)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, _url + path) { Content = JsonContent.Create(body) };
+        request.Headers.Add("Idempotency-Key", path);
+        using HttpResponseMessage response = await _http.SendAsync(request);
+        response.EnsureSuccessStatusCode();
+    }
 }
