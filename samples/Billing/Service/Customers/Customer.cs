@@ -52,7 +52,13 @@ public sealed class Customer : Entity<CustomerState>
     }
 
     // A customer can be erased after a job has selected it, or while an invoice's message is on its way.
-    public void Handle(AddCredit credit) => State.CreditCents += Exists ? credit.Cents : 0;
+    public void Handle(AddCredit credit)
+    {
+        if (Exists)
+        {
+            State.CreditCents += credit.Cents;
+        }
+    }
 
     public void Handle(BillMonth bill)
     {
