@@ -96,7 +96,7 @@ internal sealed class JournalOpening
         }
 
         RewriteTail(state);
-        PutBlankSegment(shelf, lastUsed, options);
+        PutBlankSegment(shelf, lastUsed, options.PagesAfter(state.LastSegmentPages));
         _disk.SyncFolder(_folder);
         foreach (RecoveredStream stream in Streams.Values)
         {
@@ -233,15 +233,15 @@ internal sealed class JournalOpening
         segment.File.Sync();
     }
 
-    private void PutBlankSegment(SegmentShelf shelf, ulong lastUsed, WriteAheadJournalOptions options)
+    private void PutBlankSegment(SegmentShelf shelf, ulong lastUsed, uint pages)
     {
         // From the highest down, so that a crash leaves no gap in the numbers.
         foreach (FoundSegment blank in _scan.Segments.Where(segment => segment.Number > lastUsed).Reverse())
         {
             IDiskFile file = _disk.Open(blank.Path, DiskAccess.ReadWrite);
-            if (blank.Number == lastUsed + 1 && file.LengthBytes == (long)options.SegmentPages * PageFormat.SizeBytes)
+            if (blank.Number == lastUsed + 1 && file.LengthBytes == (long)pages * PageFormat.SizeBytes)
             {
-                shelf.Put(new Segment(blank.Number, blank.Path, file, options.SegmentPages));
+                shelf.Put(new Segment(blank.Number, blank.Path, file, pages));
                 continue;
             }
 

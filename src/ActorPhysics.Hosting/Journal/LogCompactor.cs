@@ -60,6 +60,12 @@ internal sealed class LogCompactor(LogState state, WriteAheadJournalOptions opti
             return isScrubbed;
         }
 
+        // While segments double, the newest is half of the log, which would therefore always look sparse.
+        if (state.Segments[^2].PageCount < state.Active.PageCount && shelf.DiskFull is null)
+        {
+            return false;
+        }
+
         long live = 0;
         long capacity = 0;
         foreach (Segment segment in state.Segments)

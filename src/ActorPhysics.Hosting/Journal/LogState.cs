@@ -22,6 +22,8 @@ internal sealed class LogState(string folder, ulong journal)
 
     public Segment Active => Segments[^1];
 
+    public uint LastSegmentPages => Segments.Count == 0 ? 0 : Active.PageCount;
+
     /// <summary>The number of the last batch that was written and fsynced.</summary>
     public ulong LastBatch { get; set; }
 

@@ -241,6 +241,15 @@ internal sealed class LogWriter
             return false;
         }
 
+        // The first segments of a log may be too small for a large append.
+        while (!FitsIntoSegment(bytes) && _state.Active.PageCount < _options.SegmentPages)
+        {
+            if (!TryRoll(isEssential))
+            {
+                return false;
+            }
+        }
+
         // An append takes at most half a segment, its opening at most a quarter, deletions an eighth.
         Invariant.Require(FitsIntoSegment(bytes), "JournalBatch", bytes, size => $"an append of {size} bytes does not fit into a new segment");
         return true;
@@ -393,7 +402,7 @@ internal sealed class LogWriter
         }
 
         _state.EncodeOpening(_batch, next);
-        JournalFault? refusal = _batch.PageCount > next.PageCount / 4
+        JournalFault? refusal = _batch.PageCount > Math.Min(_options.SegmentPages / 4, next.PageCount - (next.PageCount / 8))
             ? Poison(null, $"the state of {_state.Streams.Count} streams takes more than a quarter of a segment; journal segments must be larger")
             : WritePages(next);
         _batch.Clear();

@@ -15,7 +15,13 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
 
     private IDisk Disk => disk;
 
-    private WriteAheadJournalOptions Options => options;
+    /// <summary>The size of the segment with the highest number, be it in use or ready; 0 in a new journal.</summary>
+    public uint NewestPages { get; set; }
+
+    private uint NextPages => options.PagesAfter(NewestPages);
+
+    /// <summary>The reserve grows in step with the next segment, which may need its room.</summary>
+    private long ReserveBytes => (long)((Int128)options.ReserveBytes * NextPages / options.SegmentPages);
 
     public bool HasReserve => _hasReserve;
 
@@ -93,10 +99,10 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
         using (IDiskFile file = disk.Open(ReservePath, exists ? DiskAccess.ReadWrite : DiskAccess.Create))
         {
             long length = file.LengthBytes;
-            if (length != options.ReserveBytes)
+            if (length != ReserveBytes)
             {
-                file.SetLength(Math.Min(length, options.ReserveBytes));
-                WriteZerosDurably(file, Math.Min(length, options.ReserveBytes), options.ReserveBytes);
+                file.SetLength(Math.Min(length, ReserveBytes));
+                WriteZerosDurably(file, Math.Min(length, ReserveBytes), ReserveBytes);
                 file.Sync();
             }
         }
@@ -123,8 +129,18 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
     /// <summary>Whether it is worth a try: filling a nearly full disk again and again would wear it and slow everyone down.</summary>
     public bool MayHaveRoomFor(bool segment)
     {
-        long needed = (_hasReserve ? 0 : options.ReserveBytes) + (segment && !HasSpare ? (long)options.SegmentPages * PageFormat.SizeBytes : 0);
+        long needed = (_hasReserve ? 0 : ReserveBytes) + (segment && !HasSpare ? (long)NextPages * PageFormat.SizeBytes : 0);
         return disk.AvailableBytes(Folder) >= needed;
+    }
+
+    private void Advance()
+    {
+        long reserved = ReserveBytes;
+        NewestPages = NextPages;
+        if (ReserveBytes > reserved)
+        {
+            _hasReserve = false;
+        }
     }
 
     /// <summary>
@@ -135,11 +151,14 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
     {
         private const int FewestParts = 8;
 
-        private readonly long _lengthBytes = (long)files.Options.SegmentPages * PageFormat.SizeBytes;
+        private readonly long _lengthBytes = (long)files.NextPages * PageFormat.SizeBytes;
         private readonly string _path = Path.Combine(files.Folder, SegmentNames.Of(number));
         private bool _hasNumber;
 
         public long DoneBytes { get; private set; }
+
+        /// <summary>Where the log is in its own segment when the next part is due. The last part is due before the middle.</summary>
+        public long DueAtLogBytes => DoneBytes * Math.Min(files.NewestPages, files.NextPages) / files.NextPages / 2;
 
         /// <summary>Makes another part durable, or all the rest, and gives the segment when that was the last. It is given up when that fails.</summary>
         /// <param name="isAwaited">Whether the log waits for the segment.</param>
@@ -170,7 +189,8 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
                 files.Disk.Rename(aside, _path);
                 _hasNumber = true;
                 files.Disk.SyncFolder(files.Folder);
-                return new Segment(number, _path, file, files.Options.SegmentPages);
+                files.Advance();
+                return new Segment(number, _path, file, files.NewestPages);
             }
             catch
             {

@@ -58,8 +58,10 @@ internal sealed class SegmentShelf : IDisposable
     public FsyncException? SyncFailure => Volatile.Read(ref _failure) as FsyncException;
 
     /// <param name="isAwaited">Whether the log cannot begin without the segment that was requested.</param>
-    public void Start(bool isAwaited)
+    /// <param name="lastPages">The size of the log's last segment; 0 if it has none.</param>
+    public void Start(bool isAwaited, uint lastPages)
     {
+        _files.NewestPages = _ready?.PageCount ?? lastPages;
         _isAwaited = isAwaited;
         _thread.Start();
     }
@@ -365,7 +367,7 @@ internal sealed class SegmentShelf : IDisposable
         _preparation = prepared is null ? preparation : null;
         lock (_gate)
         {
-            _restsUntilBytes = prepared is null ? preparation.DoneBytes / 2 : 0;
+            _restsUntilBytes = prepared is null ? preparation.DueAtLogBytes : 0;
             if (prepared is not null)
             {
                 _ready = prepared;

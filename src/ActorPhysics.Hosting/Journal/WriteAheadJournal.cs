@@ -234,7 +234,7 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
             // Before the shelf begins: its attempt to set the reserve aside may fill the disk for a moment.
             book = PromiseBook.Open(disk, folder, state.Journal);
             book.Reserve([]);
-            shelf.Start(opening.NeedsNewSegment);
+            shelf.Start(opening.NeedsNewSegment, state.LastSegmentPages);
             var counters = new JournalCounters();
             var writer = new LogWriter(state, options, queue, shelf, book, counters, logger);
             if (opening.NeedsNewSegment)

@@ -46,9 +46,15 @@ public sealed record WriteAheadJournalOptions
     /// </summary>
     internal bool UsesAllocatedRoom { get; init; }
 
+    /// <summary>If this is less than <see cref="SegmentBytes"/>, a new log begins small, and its segments and its reserve double.</summary>
+    internal int FirstSegmentBytes { get; init; } = int.MaxValue;
+
     internal uint SegmentPages => (uint)(SegmentBytes / PageFormat.SizeBytes);
 
     internal int EffectiveMaxAppendBytes => Math.Min(MaxAppendBytes, (int)(SegmentPages / 2 * PageFormat.ContentBytes));
+
+    /// <summary>The size of the segment that follows one of this size. The first segment follows 0.</summary>
+    internal uint PagesAfter(uint pages) => Math.Min(SegmentPages, Math.Max(2 * pages, (uint)(FirstSegmentBytes / PageFormat.SizeBytes)));
 
     internal void Validate()
     {

@@ -182,6 +182,7 @@ public sealed class NodeStorage : IDisposable
     internal static WriteAheadJournalOptions OptionsOf(JournalSettings settings) => new()
     {
         SegmentBytes = settings.SegmentBytes,
+        FirstSegmentBytes = 2 * 1024 * 1024,
         ReserveBytes = settings.DiskReserveBytes,
         SpinIterations = settings.SpinIterations ?? WriteAheadJournalOptions.DefaultSpinIterations,
         DiskFullRetry = settings.DiskFullRetry,
