@@ -13,6 +13,9 @@ internal static class EntitySpans
     private const string SystemName = "actorphysics";
     private const string IdTag = "actorphysics.entity.id";
 
+    private static readonly string[] OptIns =
+        Environment.GetEnvironmentVariable("OTEL_SEMCONV_STABILITY_OPT_IN")?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+
     public static Activity? StartCall(string type, string id, string request) =>
         Telemetry.Source.HasListeners() ? StartRpc(ActivityKind.Client, parent: default, type, id, request) : null;
 
@@ -47,10 +50,24 @@ internal static class EntitySpans
         }
     }
 
+    /// <summary>The present conventions give <c>rpc.method</c> another value, so OpenTelemetry has users opt in to them.</summary>
+    internal static List<KeyValuePair<string, object?>> RpcTags(string[] optIns, string type, string id, string request)
+    {
+        bool wantsBoth = optIns.Contains("rpc/dup", StringComparer.OrdinalIgnoreCase);
+        bool wantsPresent = wantsBoth || optIns.Contains("rpc", StringComparer.OrdinalIgnoreCase);
+        List<KeyValuePair<string, object?>> tags =
+            [new("rpc.system.name", SystemName), new("rpc.method", wantsPresent ? $"{type}/{request}" : request), new(IdTag, id)];
+        if (wantsBoth || !wantsPresent)
+        {
+            tags.Add(new("rpc.system", SystemName));
+            tags.Add(new("rpc.service", type));
+        }
+
+        return tags;
+    }
+
     private static Activity? StartRpc(ActivityKind kind, ActivityContext parent, string type, string id, string request) =>
-        Telemetry.Source.StartActivity(
-            $"{type}/{request}", kind, parent,
-            tags: [new("rpc.system", SystemName), new("rpc.service", type), new("rpc.method", request), new(IdTag, id)]);
+        Telemetry.Source.StartActivity($"{type}/{request}", kind, parent, RpcTags(OptIns, type, id, request));
 
     private static Activity? StartProcess(string type, string id, string message, ActivityContext cause, bool isLinked)
     {
