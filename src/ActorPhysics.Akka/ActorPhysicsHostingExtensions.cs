@@ -61,6 +61,12 @@ public static class ActorPhysicsHostingExtensions
             builder.AddSetup(tls);
         }
 
+        // The node checks this too, but by then the port is open.
+        if (config.GetString("akka.actor.provider") is "cluster" or "remote" && config.HasPath("akka.remote.dot-netty.tcp.hostname"))
+        {
+            _ = SystemChecks.CheckTransport(config, builder.Setups.OfType<DotNettySslSetup>().FirstOrDefault());
+        }
+
         builder.AddSetup(new PhysicsSetup(StateMachineRegistry.WithBuiltIns())
         {
             Complete = (setup, system) =>

@@ -108,7 +108,18 @@ public sealed class ActorPhysicsOptions
     /// <summary>Turns TLS on for <see cref="ClientAddress"/> and <see cref="HttpAddress"/>, which need it off loopback.</summary>
     public ActorPhysicsTlsOptions? Tls { get; set; }
 
-    /// <summary>The node's database. By default the SQLite file actorphysics.db in the current directory.</summary>
+    /// <summary>
+    /// Refuses to start if Akka.Remote listens off loopback without mutual TLS. Off by default, which only warns. The template turns it on.
+    /// </summary>
+    public bool? NeedsRemoteTls { get; set; }
+
+    /// <summary>
+    /// The folder for this node's files: its log or SQLite file, and its entities. It is created if its parent exists. It replaces
+    /// <see cref="WalDirectory"/>, and a <see cref="ConnectionString"/> for SQLite. See docs/operations/settings.md.
+    /// </summary>
+    public string? DataDirectory { get; set; }
+
+    /// <summary>The node's database. By default the SQLite file actorphysics.db in <see cref="DataDirectory"/> or the current directory.</summary>
     public string? ConnectionString { get; set; }
 
     /// <summary>The database's linq2db provider, such as <c>PostgreSQL.15</c>. SQLite by default.</summary>

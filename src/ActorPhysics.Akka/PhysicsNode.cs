@@ -67,6 +67,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         NodeDiscovery.StartIfConfigured(system, Settings.Options);
         if (!setup.IsInMemory)
         {
+            DataDirectory.Prepare(system, Settings);
             Wal.OtherStoreCheck.Run(system, Settings);
         }
 

@@ -41,6 +41,12 @@ public sealed class TemplateRuleTests
     public void What_the_application_logs_as_information_is_shown() =>
         Assert.Contains("\"Default\": \"Information\"", File.ReadAllText(Path.Combine(Template, "appsettings.json")), StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("entity")]
+    [InlineData("machine")]
+    public void A_new_service_asks_for_TLS_off_loopback(string kind) =>
+        Assert.Contains("physics.NeedsRemoteTls = true;", File.ReadAllText(Path.Combine(Template, kind, "Program.cs")), StringComparison.Ordinal);
+
     private static IEnumerable<string> FilesIn(string folder, string pattern) => Directory.GetFiles(folder, pattern, SearchOption.AllDirectories)
         .Where(file => !Path.GetRelativePath(folder, file).Split(Path.DirectorySeparatorChar).Intersect(["bin", "obj"]).Any());
 }

@@ -70,6 +70,8 @@ internal static class InMemorySettings
         options.RestoreHeld = false;
         options.Archive = null;
         options.Tls = null;
+        options.NeedsRemoteTls = false;
+        options.DataDirectory = null;
         if (builder.Configuration is { HasValue: true, Value: { IsEmpty: false } application } && application.HasPath("actorphysics.cluster.nodes"))
         {
             // A listed node would get remoting.

@@ -49,7 +49,7 @@ internal static class SystemChecks
         PluginChecks.CheckClass(config, settings.SnapshotStore);
         string?[] warnings =
         [
-            self.HasLocalScope ? null : TransportRisk(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!)),
+            self.HasLocalScope ? null : CheckTransport(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!)),
             self.HasLocalScope || settings.Nodes.Length == 1 || $"{self.Host}:{self.Port}" == settings.Options.OwnNode.Address.ToString() ? null
                 : $"actorphysics.cluster.nodes has this node at {settings.Options.OwnNode.Address}, but the actor system is at {self}: other nodes will ignore it",
             system.Settings.HasCluster ? DowningRisk(config, Cluster.Get(system).Settings, settings) : null,
@@ -73,6 +73,23 @@ internal static class SystemChecks
                     + "by themselves (docs/causal-spaces.md)",
                 space);
         }
+    }
+
+    /// <summary>Call it only for a system with remoting.</summary>
+    /// <returns>A risk that the settings accept, or null.</returns>
+    /// <exception cref="PhysicsConfigurationException">There is a risk, and the settings ask for TLS.</exception>
+    public static string? CheckTransport(Config config, DotNettySslSetup? tls)
+    {
+        bool needsTls = PhysicsSettings.Parse("node.needs-remote-tls", key => config.GetBoolean($"{PhysicsSettings.SectionName}.{key}"));
+        string? risk = TransportRisk(config, tls);
+        if (risk is not null && needsTls)
+        {
+            throw new PhysicsConfigurationException(
+                $"{risk}, with the options Tls and Tls.CoversRemoting. If only the nodes can reach the port, you can instead set the option "
+                + "NeedsRemoteTls to false, as with Physics__NeedsRemoteTls=false.");
+        }
+
+        return risk;
     }
 
     internal static string? TransportRisk(Config config, DotNettySslSetup? tls)

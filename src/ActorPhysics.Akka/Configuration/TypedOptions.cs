@@ -49,6 +49,7 @@ internal static class TypedOptions
             ("node.client-address", Text(options.ClientAddress)),
             ("node.direct-link", Switch(options.DirectLink)),
             ("node.stays-in-minority", Switch(options.StaysInMinority)),
+            ("node.needs-remote-tls", Switch(options.NeedsRemoteTls)),
             ("node.loops", options.Loops?.ToString(System.Globalization.CultureInfo.InvariantCulture)),
             ("entities.handlers-on-nodes-only", Switch(options.HandlersOnNodesOnly)),
             ("http.address", Text(options.HttpAddress)),
@@ -73,6 +74,7 @@ internal static class TypedOptions
                 + $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
         ];
         Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
+        config = options.DataDirectory is { } folder ? DataDirectory.AddTo(config, folder) : config;
         config = Switch(options.Tls?.CoversRemoting) is { } ssl ? $"{Tcp}.enable-ssl = {ssl}" + config : config;
         config = options.LeaseGroup is { } leases ? WithLeases(config, leases) : config;
 

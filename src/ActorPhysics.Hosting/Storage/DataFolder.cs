@@ -102,6 +102,9 @@ public sealed class DataFolder : IDisposable
     internal static bool IsOfOtherNode(string path, NodeId node) => File.ReadLines(System.IO.Path.Combine(path, OwnerName))
         .Any(line => line.StartsWith("node ", StringComparison.Ordinal) && line != FormattableString.Invariant($"node {node.Value}"));
 
+    internal static bool IsOf(string path, string cluster, NodeId node) => Exists(path) && !IsOfOtherNode(path, node)
+        && File.ReadLines(System.IO.Path.Combine(path, OwnerName)).Contains($"cluster {cluster}", StringComparer.Ordinal);
+
     public void Dispose()
     {
         if (IsUnused && IsNew && _isNewBySubfolder.Values.All(isNew => isNew))

@@ -61,7 +61,7 @@ internal sealed partial class TemplateService : IAsyncDisposable
         string disk = Directory.CreateDirectory($"{Folder}/{Guid.NewGuid():n}").FullName, tool = Path.Combine(AppContext.BaseDirectory, "actorphysics");
         _commandLines[node] =
         [
-            .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__ConnectionString={Quoted.DataSource($"{disk}/node.db")}", "Logging__LogLevel__Default=Warning",
+            .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__DataDirectory={disk}/node", "Logging__LogLevel__Default=Warning",
             Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json",
             "--depsfile", Path.Combine(AppContext.BaseDirectory, Dependencies),
             Program.Value, "--contentRoot", PathOf(""), "--urls", $"http://{AddressOf(node, WebPort)}", .. arguments,

@@ -14,8 +14,9 @@ COPY tool /tool
 COPY app .
 ENV PATH="/tool:$PATH"
 ENV ASPNETCORE_HTTP_PORTS=8080 DOTNET_RUNNING_IN_CONTAINER=true
+ENV OTEL_SEMCONV_STABILITY_OPT_IN=rpc
 #if (!postgres)
-ENV Physics__ConnectionString="Data Source=/data/node.db"
+ENV Physics__DataDirectory=/data/node
 #endif
 USER 1654:1654
 VOLUME /data

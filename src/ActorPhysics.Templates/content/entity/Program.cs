@@ -12,6 +12,7 @@ builder.AddActorPhysics("bank", physics =>
 #elif (sql)
     physics.Journal = PhysicsJournalKind.Sql;
 #endif
+    physics.NeedsRemoteTls = true; // whoever reaches Akka.Remote without TLS can read and change all data
     physics.AddEntity<Account>("account");
 });
 
