@@ -40,6 +40,7 @@
 - { name: Effects, href: operations/effects.md }
 - name: Run
 - { name: In ASP.NET Core, href: hosting.md }
+- { name: With Aspire, href: aspire.md }
 - { name: In Akka.NET, href: akka.md }
 - { name: The Akka cluster, href: akka-cluster.md }
 - { name: Storage on Akka.NET, href: akka-storage.md }

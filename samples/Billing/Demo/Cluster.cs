@@ -71,7 +71,7 @@ internal sealed class Cluster : IDisposable
             $"--urls={UrlOf(node)}",
             $"--Physics:NodeId={node}",
             $"--Physics:ClientAddress={_clientAddresses[node - 1]}",
-            $"--Physics:ConnectionString=Data Source=node-{node}.db",
+            $"--Physics:DataDirectory=node-{node}",
             .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
             $"--Billing:Provider={ProviderUrl}",
             "--Billing:Day=00:00:00.4",

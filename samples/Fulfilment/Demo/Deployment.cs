@@ -61,7 +61,7 @@ internal sealed class Deployment : IDisposable
         "--urls=http://127.0.0.1:0",
         $"--Physics:NodeId={node}",
         $"--Physics:ClientAddress={_clientAddresses[node - 1]}",
-        $"--Physics:ConnectionString=Data Source=node-{node}.db",
+        $"--Physics:DataDirectory=node-{node}",
         .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
         $"--Payments:Url={_providerUrl}/",
         $"--Payments:Key={PaymentProvider.ApiKey}",
