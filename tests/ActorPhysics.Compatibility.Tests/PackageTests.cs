@@ -34,6 +34,16 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
         Assert.Empty(await application.CompileAsync());
     }
 
+    [Theory]
+    [InlineData("linux-x64", "librocksdb.so")]
+    [InlineData("linux-musl-x64", "librocksdb-musl.so")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task A_service_for_one_platform_has_one_RocksDB_library(string runtime, string library)
+    {
+        Application application = await feed.RestoreAsync(["ActorPhysics.AspNetCore"]);
+        Assert.Equal([library], (await application.PublishAsync(runtime)).Where(file => file.StartsWith("librocksdb", StringComparison.Ordinal)));
+    }
+
     /// <summary>Comparing versions misses a pin if the feed lacks the older version that Akka.NET asks for, as some do for LightningDB.</summary>
     [Fact]
     public async Task Our_packages_name_only_the_dependencies_that_they_use()

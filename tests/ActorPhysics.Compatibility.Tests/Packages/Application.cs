@@ -20,6 +20,14 @@ internal sealed class Application(string folder)
         [.. (await Sdk.RunAsync(folder, ["build", "--no-restore", "-v", "quiet", "-t:Compile", "-tl:off", .. options])).Split('\n')
             .Where(line => ((string[])["AP", "AD", "CS8032", "CS9057"]).Any(code => line.Contains($": warning {code}", StringComparison.Ordinal))).Distinct(StringComparer.Ordinal)];
 
+    /// <returns>The names of the published files.</returns>
+    public async Task<string[]> PublishAsync(string runtime)
+    {
+        await WriteAsync("Program.cs", "return;");
+        await Sdk.RunAsync(folder, "publish", "-r", runtime, "-p:UseAppHost=false", "-v", "quiet", "-o", "out");
+        return [.. new DirectoryInfo(Path.Combine(folder, "out")).GetFiles("*", SearchOption.AllDirectories).Select(file => file.Name)];
+    }
+
     /// <returns>The lines that the program prints.</returns>
     public async Task<string[]> RunAsync(string program)
     {
