@@ -30,7 +30,14 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 70  # includes preStop; a stop hands leadership over and takes snapshots
-      securityContext: { runAsNonRoot: true, fsGroup: 1654 }
+      securityContext: { runAsNonRoot: true, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
+      topologySpreadConstraints:  # if your machines have no zone label, remove this, or the pods stay Pending
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule  # a volume keeps its pod in the first zone for good
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: { app: bank }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -40,6 +47,7 @@ spec:
       containers:
         - name: bank
           image: bank:1
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           envFrom:
             - configMapRef: { name: bank-admin }
           env:
@@ -49,6 +57,9 @@ spec:
             - name: Physics__NodeId
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
+            - name: Physics__Zone # empty before Kubernetes 1.35, which matters only with more than three nodes
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
 #if (postgres)
             - name: Physics__ConnectionString
               valueFrom:
@@ -161,10 +172,11 @@ spec:
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
-          securityContext: { runAsNonRoot: true, fsGroup: 1654 }
+          securityContext: { runAsNonRoot: true, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
           containers:
             - name: backup
               image: bank:1
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               command: [sh, -c, "exec actorphysics backup /backups/`date +%a`.backup --timeout 60"]
               envFrom:
                 - configMapRef: { name: bank-admin }
