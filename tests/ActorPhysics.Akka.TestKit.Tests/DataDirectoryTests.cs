@@ -93,7 +93,8 @@ public sealed class DataDirectoryTests : IDisposable
     {
         await using WebApplication app = Service(settings);
         await app.StartAsync(CancellationToken.None);
-        Balance balance = await app.Services.GetRequiredService<EntityClient>().Get<Account>("anna").AskAsync(new Deposit("anna", 1));
+        Balance balance = await app.Services.GetRequiredService<EntityClient>().Get<Account>("anna")
+            .AskAsync(new Deposit("anna", 1), cancellation: CancellationToken.None);
         await app.StopAsync(CancellationToken.None);
         return balance.Cents;
     }
