@@ -71,7 +71,8 @@ public static class EntityServiceExtensions
             cancellation => new Projector<TEvent>(EventsOf<TEvent>(provider, type), name, projection).IsBehindAsync(cancellation)));
     }
 
-    private static string[] Split(string nodes) => nodes.Split(',', StringSplitOptions.TrimEntries);
+    private static string[] Split(string? nodes) => nodes?.Split(',', StringSplitOptions.TrimEntries)
+        ?? throw new ArgumentNullException(nameof(nodes), "The nodes' addresses are missing. Check the setting that should hold them.");
 
     private static EntityEvents<TEvent> EventsOf<TEvent>(IServiceProvider provider, string type)
         where TEvent : class => provider.GetRequiredService<EntityClient>().Events<TEvent>(type);

@@ -1,8 +1,12 @@
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http;
+using ActorPhysics.Wire.Requests;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Trace;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -13,8 +17,15 @@ public static class MonitoringServiceExtensions
     /// Serves metrics, probes and the dashboard at the <c>http.address</c> of the node of <c>AddActorPhysics</c> or <c>WithActorPhysics</c>, once the application
     /// has started. Without that setting it opens no port.
     /// </summary>
-    public static IServiceCollection AddActorPhysicsMonitoring(this IServiceCollection services) =>
-        services.AddHostedService(provider => new EndpointService(provider));
+    /// <remarks>With <c>ACTORPHYSICS_TELEMETRY=true</c>, the application's own OpenTelemetry gets our traces and metrics too.</remarks>
+    public static IServiceCollection AddActorPhysicsMonitoring(this IServiceCollection services) => services
+        .AddHostedService(provider => new EndpointService(provider))
+        .ConfigureOpenTelemetryTracerProvider((provider, traces) => traces.AddSource(ExportedNames(provider)))
+        .ConfigureOpenTelemetryMeterProvider((provider, metrics) => metrics.AddMeter(ExportedNames(provider)));
+
+    /// <summary>Spans hold the ids of entities, and each shard adds series, so neither leaves the process unasked.</summary>
+    private static string[] ExportedNames(IServiceProvider services) =>
+        services.GetService<IConfiguration>()?.GetValue<bool?>("ACTORPHYSICS_TELEMETRY") == true ? [Telemetry.Name] : [];
 
     private sealed class EndpointService(IServiceProvider services) : IHostedLifecycleService
     {

@@ -10,6 +10,7 @@ public sealed class ProjectArrowTests
     {
         ["Core"] = [],
         ["Templates"] = [],
+        ["Aspire"] = [],
         ["Protocol"] = ["Core"],
         ["Checking"] = ["Core"],
         ["Contracts"] = [],

@@ -71,6 +71,17 @@ record Increment(long By);
 record Total;
 class Counter : Machine<Increment, long, Total, long>;
 
+// Aspire's SDK generates these.
+static class Projects
+{
+    public class Bank : Web;
+
+    public class Web : Aspire.Hosting.IProjectMetadata
+    {
+        public string ProjectPath => "";
+    }
+}
+
 // Source generators do not run here.
 static class CounterJson
 {
