@@ -21,6 +21,12 @@ public sealed class HandlerReadTests
         await using WebApplication app = builder.Build();
         await app.StartAsync(CancellationToken.None);
         EntityClient entities = app.Services.GetRequiredService<EntityClient>().WithTimeout(Eventually.Patience);
+        await ReadAroundAChangeAsync(entities, reader);
+        await app.StopAsync(CancellationToken.None);
+    }
+
+    private static async Task ReadAroundAChangeAsync(EntityClient entities, string reader)
+    {
         await entities.Get<Price>("tea").AskAsync(new SetPrice(100));
 
         long inTransaction = await entities.TransactAsync(async transaction =>
@@ -29,7 +35,6 @@ public sealed class HandlerReadTests
             return await transaction.Get<Price>(reader).AskAsync(new LookUp("tea"));
         });
         long afterwards = await entities.Get<Price>(reader).AskAsync(new LookUp("tea"));
-        await app.StopAsync(CancellationToken.None);
 
         Assert.Equal((100, 200), (inTransaction, afterwards));
     }
