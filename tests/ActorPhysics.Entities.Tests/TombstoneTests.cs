@@ -66,6 +66,10 @@ public sealed class TombstoneTests
         _shard.Commit(Person, new Outcome { Deleted = true, Erases = true, CancelsCalls = true });
 
         Assert.Empty(_shard.Plan());
+
+        // A plain erasure does not take the cancellation back.
+        Erase();
+        Assert.Empty(_shard.Plan());
     }
 
     private void Erase() => _shard.Commit(Person, new Outcome { Deleted = true, Erases = true });

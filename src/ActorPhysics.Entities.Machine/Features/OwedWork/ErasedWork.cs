@@ -30,7 +30,8 @@ internal static class ErasedWork
     /// <summary>Whether the item is a call that the steps of an erasure have yet to cancel.</summary>
     public static bool AwaitsCancellation(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
         !tables.Erasures.IsEmpty && !OwedQueues.IsOfEntities(item.Queue)
-        && Tombstones.Find(tables, entity) is { CancelsCalls: true } erasure && item.Number < erasure.Clock;
+        && Tombstones.Find(tables, entity) is { } last && item.Number < last.Clock
+        && (last.CancelsCalls || IsCancelling(tables, entity, since: item.Number));
 
     /// <summary>The followers come first, because one may become the head of its lane between two steps.</summary>
     public static ByteString StartOf(ReadOnlySpan<byte> entity) => ByteString.CopyFrom(EntityKeys.Owned(EntityTable.Followers, entity, []));
@@ -49,6 +50,20 @@ internal static class ErasedWork
         }
 
         return !step.Rest.NextOwed.IsEmpty;
+    }
+
+    /// <summary>A plain erasure replaces the tombstone of one that cancels calls, whose steps may still go on.</summary>
+    private static bool IsCancelling(EntityTables tables, ReadOnlySpan<byte> entity, ulong since)
+    {
+        for (StoreCursor row = tables.Erasures.From(Math.Max(since, tables.Erasures.Earliest)); row.MoveNext();)
+        {
+            if (EntityKeys.EntityOf(row.Key).SequenceEqual(entity) && ErasureRow.Parser.ParseFrom(row.Value).CancelsCalls)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Returns where to go on; null at the end.</summary>
