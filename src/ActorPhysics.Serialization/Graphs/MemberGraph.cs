@@ -7,7 +7,11 @@ namespace ActorPhysics.Serialization;
 /// <summary>One field of an <see cref="ObjectGraph{T}"/>.</summary>
 internal abstract class MemberGraph<TOwner>
 {
+    public abstract FieldInfo Field { get; }
+
     public abstract bool IsImmutable { get; }
+
+    public abstract bool IsScalar { get; }
 
     public abstract void CopyInPlace(ref TOwner copy, GraphWalk walk);
 
@@ -26,7 +30,11 @@ internal sealed class MemberGraph<TOwner, TValue>(StoredProperty property, Graph
 
     private delegate ref TValue FieldIn(ref TOwner owner);
 
+    public override FieldInfo Field { get; } = property.Field!.Field;
+
     public override bool IsImmutable => values.IsImmutable;
+
+    public override bool IsScalar => values is ScalarGraph<TValue>;
 
     public override void CopyInPlace(ref TOwner copy, GraphWalk walk)
     {

@@ -16,7 +16,12 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
     private readonly JsonEncodedText _versionName = JsonEncodedText.Encode(MigrationSteps.VersionName);
     private MemberGraph<T>[] _members = [];
     private MemberGraph<T>[] _mutableMembers = [];
+    private MemberGraph<T>[] _nestedMembers = [];
     private bool _isImmutable;
+
+    // For classes only, and compiled at their first use.
+    private Action<T, T>? _copyFields;
+    private Func<T, T, bool>? _compareScalars;
 
     public override bool IsImmutable => _isImmutable;
 
@@ -26,6 +31,7 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
     {
         _members = [.. members.Cast<MemberGraph<T>>()];
         _mutableMembers = Array.FindAll(_members, member => !member.IsImmutable);
+        _nestedMembers = Array.FindAll(_members, member => !member.IsScalar);
 
         // Mappers set the members of a record through its init accessors, so every object is copied.
         _isImmutable = _mutableMembers is [] && typeof(T).IsValueType;
@@ -38,7 +44,7 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
             return kept;
         }
 
-        T copy = Clone(kept);
+        T copy = typeof(T).IsValueType ? kept : CopyFields(kept);
         if (_hasIdentity)
         {
             walk.Note(copy!);
@@ -74,7 +80,7 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
 
         bool isNew = kept is null;
         kept ??= (T)RuntimeHelpers.GetUninitializedObject(typeof(T));
-        foreach (MemberGraph<T> member in _members)
+        foreach (MemberGraph<T> member in !typeof(T).IsValueType && HaveSameScalars(working, kept) ? _nestedMembers : _members)
         {
             member.Keep(ref working, ref kept, ref isNew, walk);
         }
@@ -126,6 +132,21 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
         }
 
         writer.WriteEndObject();
+    }
+
+    /// <summary>Unlike <see cref="Clone"/>, it makes no call into the runtime.</summary>
+    private T CopyFields(T kept)
+    {
+        var copy = (T)RuntimeHelpers.GetUninitializedObject(typeof(T));
+        _copyFields ??= FieldCode.Copier<T>(_members.Select(member => member.Field));
+        _copyFields(kept, copy);
+        return copy;
+    }
+
+    private bool HaveSameScalars(T one, T other)
+    {
+        _compareScalars ??= FieldCode.Comparer<T>(_members.Where(member => member.IsScalar).Select(member => member.Field));
+        return _compareScalars(one, other);
     }
 }
 

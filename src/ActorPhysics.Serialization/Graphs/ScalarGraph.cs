@@ -13,6 +13,7 @@ internal sealed class ScalarGraph<T>(JsonSerializerOptions options) : Graph<T>
     public override bool IsImmutable => true;
 
     /// <summary>Ordinary equality takes 1.0 for 1.00, and a time for the same instant in another zone.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool AreSame(T one, T other) =>
         !typeof(T).IsValueType ? string.Equals(Unsafe.As<string>(one), Unsafe.As<string>(other), StringComparison.Ordinal)
         : typeof(T) == typeof(DateTimeOffset) ? ((DateTimeOffset)(object)one!).EqualsExact((DateTimeOffset)(object)other!)

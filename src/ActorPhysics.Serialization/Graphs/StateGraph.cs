@@ -13,7 +13,10 @@ public abstract class StateGraph(StoredCodec codec)
 {
     private const int FirstChecks = 16;
     private const int CheckEvery = 1024;
+    private const int MaxExpectedObjects = 1024;
 
+    // Of the last copy. Threads may race for it, since it is only a guess at the next one.
+    private int _lastObjects;
     private long _copies;
     private long _reads;
     private long _writes;
@@ -52,9 +55,11 @@ public abstract class StateGraph(StoredCodec codec)
     /// <param name="json">Gives the stored bytes of <paramref name="kept"/>.</param>
     public object? TryCopy(object kept, Func<ByteString> json, out GraphWalk objects)
     {
-        objects = new GraphWalk();
+        objects = new GraphWalk(_lastObjects);
         _isDistrusted = _isDistrusted || (IsSampled(ref _copies) && TryWrite(kept) != json());
-        return _isDistrusted ? null : Copy(kept, objects);
+        object? copy = _isDistrusted ? null : Copy(kept, objects);
+        _lastObjects = Math.Min(objects.Count, MaxExpectedObjects);
+        return copy;
     }
 
     /// <summary>Returns the kept form of a state, which is <paramref name="before"/> if they are equal. Null if it needs the general way.</summary>
@@ -87,8 +92,9 @@ public abstract class StateGraph(StoredCodec codec)
         var walk = new GraphWalk();
         try
         {
-            using var writer = new Utf8JsonWriter(json, new JsonWriterOptions { SkipValidation = true });
+            Utf8JsonWriter writer = json.UncheckedWriter();
             Write(writer, kept, walk);
+            writer.Flush();
         }
         catch (Exception fault) when (fault is JsonException or ArgumentException or NotSupportedException)
         {

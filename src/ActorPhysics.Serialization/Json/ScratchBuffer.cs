@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.Json;
 
 namespace ActorPhysics.Serialization;
 
@@ -11,6 +12,9 @@ internal sealed class ScratchBuffer : IBufferWriter<byte>, IDisposable
     private static ScratchBuffer? _idle;
 
     private readonly ArrayBufferWriter<byte> _bytes = new();
+    private Utf8JsonWriter? _writer;
+    private int _writerDepth;
+    private Utf8JsonWriter? _uncheckedWriter;
 
     public ReadOnlySpan<byte> WrittenSpan => _bytes.WrittenSpan;
 
@@ -18,6 +22,30 @@ internal sealed class ScratchBuffer : IBufferWriter<byte>, IDisposable
     public bool HasOverflowed { get; private set; }
 
     public static ScratchBuffer Rent() => Interlocked.Exchange(ref _idle, null) ?? new();
+
+    /// <summary>Call <see cref="Finish"/> when the document is written.</summary>
+    public Utf8JsonWriter TakeWriter(int maxDepth)
+    {
+        Utf8JsonWriter? last = _writerDepth == maxDepth ? _writer : null;
+        _writer = null;
+        _writerDepth = maxDepth;
+        return last ?? new(this, new JsonWriterOptions { MaxDepth = maxDepth });
+    }
+
+    /// <summary>Only a writer that gets here serves again, so a converter that fails cannot spoil another document.</summary>
+    public void Finish(Utf8JsonWriter writer)
+    {
+        writer.Flush();
+        writer.Reset();
+        _writer = writer;
+    }
+
+    /// <summary>For our own converters only. Flush it, and do not dispose of it.</summary>
+    public Utf8JsonWriter UncheckedWriter()
+    {
+        _uncheckedWriter?.Reset();
+        return _uncheckedWriter ??= new(this, new JsonWriterOptions { SkipValidation = true });
+    }
 
     public void Advance(int count) => _bytes.Advance(count);
 

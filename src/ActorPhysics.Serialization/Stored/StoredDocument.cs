@@ -83,10 +83,9 @@ public sealed class StoredDocument
     {
         _pass = new WriteContext(_codec.Role, shared) { StringOrder = _stringOrder, IsCanonical = _isCanonical, Omitted = _omitted };
         using var json = ScratchBuffer.Rent();
-        using (var writer = new Utf8JsonWriter(json, new JsonWriterOptions { MaxDepth = _codec.Types.Options.MaxDepth }))
-        {
-            _codec.Root.Write(writer, _value, _pass);
-        }
+        Utf8JsonWriter writer = json.TakeWriter(_codec.Types.Options.MaxDepth);
+        _codec.Root.Write(writer, _value, _pass);
+        json.Finish(writer);
 
         if (_codec is { Role: JsonRole.State, Root: StoredObject { HasFieldsBesideAccessors: true } } && json.WrittenSpan is [.., (byte)'}'])
         {
