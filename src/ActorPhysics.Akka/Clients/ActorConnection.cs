@@ -18,6 +18,7 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
     // Fits Akka.Remote's smallest frame, 32,000 bytes.
     private const int MaxBatchBytes = 24 * 1024;
 
+    private readonly List<ReadOnlyMemory<byte>> _batch = [];
     private List<(GroupId Group, ReadOnlyMemory<byte> Request)> _queued = [];
 
     /// <summary>Whether the node has said that a batch may be for several groups. Release 0.1.0 routes it as a whole.</summary>
@@ -54,29 +55,24 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
 
     private void SendBatches(List<(GroupId Group, ReadOnlyMemory<byte> Request)> queued)
     {
-        List<ReadOnlyMemory<byte>> batch = [];
-        int bytes = 0;
-        foreach (IGrouping<GroupId, ReadOnlyMemory<byte>> group in queued.GroupBy(item => MixesGroups ? queued[0].Group : item.Group, item => item.Request))
+        if (!MixesGroups)
         {
-            foreach (ReadOnlyMemory<byte> request in group)
-            {
-                if (batch.Count > 0 && bytes + request.Length > MaxBatchBytes)
-                {
-                    Send(group.Key);
-                }
-
-                batch.Add(request);
-                bytes += request.Length;
-            }
-
-            Send(group.Key);
+            queued = [.. queued.GroupBy(item => item.Group).SelectMany(group => group)];
         }
 
-        void Send(GroupId group)
+        for (int next = 0; next < queued.Count;)
         {
-            detour.OwnNode.Tell(new OutgoingRequests(node, detour.LinkId, new RequestBatch(group, [.. batch], cluster), bytes), detour.LinkActor);
-            batch.Clear();
-            bytes = 0;
+            GroupId group = queued[next].Group;
+            int bytes = 0;
+            do
+            {
+                _batch.Add(queued[next++].Request);
+                bytes += _batch[^1].Length;
+            }
+            while (next < queued.Count && (MixesGroups || queued[next].Group == group) && bytes + queued[next].Request.Length <= MaxBatchBytes);
+
+            detour.OwnNode.Tell(new OutgoingRequests(node, detour.LinkId, new RequestBatch(group, [.. _batch], cluster), bytes), detour.LinkActor);
+            _batch.Clear();
         }
     }
 
@@ -95,7 +91,8 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
         int bytes = request.Payload.Length + request.Scope.Length + envelope.Token.Length;
         if (frame.Fits(node, bytes))
         {
-            _queued.Add((envelope.Group, ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(envelope with { Operation = request.EncodeOperation() })));
+            ClientRequest whole = envelope with { Operation = request.EncodeOperation() };
+            _queued.Add((envelope.Group, ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(whole)));
             return;
         }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Hosting.Loops;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -17,50 +18,93 @@ internal sealed class BlockingExecutorConfigurator(Config config, IDispatcherPre
 /// Dedicated threads that sleep as soon as they are idle. Those of Akka's fork-join executor yield many times first, which on a busy machine costs CPU time
 /// and puts them behind every other runnable thread.
 /// </summary>
-internal sealed class BlockingExecutor : ExecutorService
+internal sealed class BlockingExecutor : ExecutorService, ILoopWork
 {
-    private static readonly TimeSpan MaxDeferral = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan LongestRound = TimeSpan.FromMilliseconds(1);
 
     [ThreadStatic]
     private static Queue<ILoopWork>? _deferred;
 
     [ThreadStatic]
-    private static long _deferredSince;
+    private static BlockingExecutor? _current;
 
+    private readonly int _threads;
     private readonly Lock _gate = new();
     private readonly Queue<IRunnable> _work = new();
     private readonly Stack<ThreadNap> _idle = new();
     private bool _isShutDown;
 
+    // While the one thread runs this loop, the mailboxes run as work that is posted to it.
+    private EventLoop? _guest;
+    private bool _isPosted;
+
     public BlockingExecutor(string id, int threads, bool isBackground)
         : base(id)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(threads);
+        _threads = threads;
         for (int i = 0; i < threads; i++)
         {
             new Thread(Run) { Name = id, IsBackground = isBackground }.UnsafeStart();
         }
     }
 
-    /// <summary>Runs work on this thread once it has nothing else to do, or between two mailboxes after <see cref="MaxDeferral"/>.</summary>
+    /// <summary>Runs work on this thread once it has nothing else to do, or between two mailboxes after <see cref="LongestRound"/>.</summary>
     /// <returns>False if the thread is of another executor.</returns>
     public static bool TryRunWhenIdle(ILoopWork work)
     {
-        _deferredSince = _deferred is { Count: 0 } ? Stopwatch.GetTimestamp() : _deferredSince;
         _deferred?.Enqueue(work);
         return _deferred is not null;
     }
 
+    /// <summary>Has this thread run a loop of sockets between its mailboxes, until one of them stops that loop.</summary>
+    /// <returns>False unless this is the only thread of such an executor.</returns>
+    public static bool TryHost(EventLoop loop)
+    {
+        if (_current is not { _threads: 1, _guest: null } executor)
+        {
+            return false;
+        }
+
+        loop.MoveToThisThread();
+        lock (executor._gate)
+        {
+            executor._guest = loop;
+            executor._isPosted = true;
+        }
+
+        return true;
+    }
+
     public override void Execute(IRunnable run)
     {
+        EventLoop? unaware;
         ThreadNap? sleeper;
         lock (_gate)
         {
             _work.Enqueue(_isShutDown ? throw new RejectedExecutionException($"{Id} is shut down") : run);
             _idle.TryPop(out sleeper);
+            unaware = _isPosted ? null : _guest;
+            _isPosted = true;
         }
 
+        unaware?.Post(this);
         sleeper?.End();
+    }
+
+    void ILoopWork.RunOnLoop()
+    {
+        RunRound();
+        lock (_gate)
+        {
+            _isPosted = _work.Count > 0;
+            if (!_isPosted)
+            {
+                return;
+            }
+        }
+
+        _guest?.Post(this);
     }
 
     public override void Shutdown()
@@ -78,17 +122,40 @@ internal sealed class BlockingExecutor : ExecutorService
     private void Run()
     {
         using var nap = ThreadNap.Create();
-        Queue<ILoopWork> deferred = _deferred = new();
-        while (Take(nap) is { } work)
+        _current = this;
+        _deferred = new();
+        Round.UseOnThisThread();
+        while (WaitForWork(nap))
         {
-            RunGuarded(work, static each => each.Run());
-            if (deferred.Count > 0 && (IsIdle() || Stopwatch.GetElapsedTime(_deferredSince) >= MaxDeferral))
+            RunRound();
+            Round.End();
+            if (_guest is { } guest)
             {
-                while (deferred.TryDequeue(out ILoopWork? late))
+                guest.Post(this);
+                guest.Run();
+                lock (_gate)
                 {
-                    RunGuarded(late, static each => each.RunOnLoop());
+                    _guest = null;
                 }
             }
+        }
+    }
+
+    private void RunRound()
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (Take() is { } work)
+        {
+            RunGuarded(work, static each => each.Run());
+            if (Stopwatch.GetElapsedTime(began) >= LongestRound)
+            {
+                break;
+            }
+        }
+
+        while (_deferred!.TryDequeue(out ILoopWork? late))
+        {
+            RunGuarded(late, static each => each.RunOnLoop());
         }
     }
 
@@ -105,23 +172,24 @@ internal sealed class BlockingExecutor : ExecutorService
         }
     }
 
-    private bool IsIdle()
+    private IRunnable? Take()
     {
         lock (_gate)
         {
-            return _work.Count == 0;
+            return _work.TryDequeue(out IRunnable? work) ? work : null;
         }
     }
 
-    private IRunnable? Take(ThreadNap nap)
+    /// <returns>False if the executor is shut down, and has no work left.</returns>
+    private bool WaitForWork(ThreadNap nap)
     {
         while (true)
         {
             lock (_gate)
             {
-                if (_work.TryDequeue(out IRunnable? work) || _isShutDown)
+                if (_work.Count > 0 || _isShutDown)
                 {
-                    return work;
+                    return _work.Count > 0;
                 }
 
                 _idle.Push(nap);

@@ -26,7 +26,11 @@ internal sealed record PeerBatch(NodeId From, string Cluster, TimeSpan LoadDelay
 
 /// <summary>Requests of the sending system's client, or responses to the receiving system's.</summary>
 /// <param name="Link">Names the client's <see cref="Clients.LinkActor"/>.</param>
-internal sealed record PeerCall(ulong Link, ImmutableArray<ReadOnlyMemory<byte>> Requests, ResponseBatch? Responses);
+internal sealed record PeerCall(ulong Link, ImmutableArray<ReadOnlyMemory<byte>> Requests, ResponseBatch? Responses)
+{
+    /// <summary>Kept by <see cref="PeerBatchCodec"/> between counting its bytes and writing them.</summary>
+    public byte[]? Encoded { get; set; }
+}
 
 /// <summary>A request of client.proto, to a replica or to a node.</summary>
 /// <param name="From">The node that asks; <c>default</c> when it asks for a client.</param>

@@ -129,7 +129,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     internal static PeerBatch ReadPeerBatch(ReadOnlySpan<byte> bytes) => BatchOf(Protos.PeerBatch.Parser.ParseFrom(bytes));
 
-    internal static PeerBatch BatchOf(Protos.PeerBatch batch)
+    private static PeerBatch BatchOf(Protos.PeerBatch batch)
     {
         return new PeerBatch(new NodeId(batch.FromNode), batch.Cluster, TimeSpan.FromMilliseconds(batch.LoadDelayMs), Unwrap(batch.Lines), Unwrap(batch.Requests))
         {
@@ -164,8 +164,15 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         LoadDelayMs = (uint)batch.LoadDelay.TotalMilliseconds,
         Lines = { batch.Lines.Select(Wrap) },
         Requests = { batch.Requests.Select(Wrap) },
-        Calls = { batch.Calls.Select(call => new Protos.PeerCall { Link = call.Link, Requests = { call.Requests.Select(Wrap) }, Responses = call.Responses is null ? null : Encode(call.Responses) }) },
+        Calls = { batch.Calls.Select(Encode) },
         TakesCalls = batch.TakesCalls,
+    };
+
+    internal static Protos.PeerCall Encode(PeerCall call) => new()
+    {
+        Link = call.Link,
+        Requests = { call.Requests.Select(Wrap) },
+        Responses = call.Responses is null ? null : Encode(call.Responses),
     };
 
     private static Protos.NodeRequest Encode(NodeRequest request) => new()
@@ -203,7 +210,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         return message;
     }
 
-    private static ResponseBatch ResponsesOf(Protos.ResponseBatch batch)
+    internal static ResponseBatch ResponsesOf(Protos.ResponseBatch batch)
     {
         if (batch.ProofOf.Count != batch.Responses.Count || batch.ProofOf.Any(place => place > batch.Proofs.Count))
         {

@@ -11,8 +11,8 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>
-/// Serves the client protocol on <c>node.client-address</c>. The sockets have a thread of their own, which calls this sink; it carries the requests to the
-/// node's loop and the responses back.
+/// Serves the client protocol on <c>node.client-address</c>. The sockets have a loop of their own, which calls this sink; it carries the
+/// requests to the node's loop and the responses back. With the direct link, both loops share the node's thread.
 /// </summary>
 internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddresses addresses) : IRequestSink, IDisposable
 {
@@ -34,8 +34,17 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
     public void Listen(HostPort address, bool hasDirectLink)
     {
-        Endpoint.Loop.Start();
-        IPEndPoint bound = Endpoint.Loop.InvokeAsync(() => Endpoint.Listen(address, this, core.Metrics)).GetAwaiter().GetResult();
+        IPEndPoint bound;
+        if (hasDirectLink && core.Loops is null && BlockingExecutor.TryHost(Endpoint.Loop))
+        {
+            bound = Endpoint.Listen(address, this, core.Metrics);
+        }
+        else
+        {
+            Endpoint.Loop.Start();
+            bound = Endpoint.Loop.InvokeAsync(() => Endpoint.Listen(address, this, core.Metrics)).GetAwaiter().GetResult();
+        }
+
         bool isWildcard = bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any);
         addresses.Announce(new HostPort(isWildcard ? core.Options.OwnNode.Address.Host : address.Host, bound.Port).ToString(), hasDirectLink ? core.Local.Run : default);
     }

@@ -9,6 +9,7 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
+using ActorPhysics.Wire.Protobuf;
 using Akka.Actor;
 using Akka.Event;
 using Google.Protobuf;
@@ -83,13 +84,19 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
 
     public void Flush()
     {
-        if (!_outgoing.IsEmpty)
+        if (_endpoint.Loop.IsCurrent)
+        {
+            SendOutgoing();
+        }
+        else if (!_outgoing.IsEmpty)
         {
             _endpoint.Loop.Post(this);
         }
     }
 
-    void ILoopWork.RunOnLoop()
+    void ILoopWork.RunOnLoop() => SendOutgoing();
+
+    private void SendOutgoing()
     {
         while (_outgoing.TryDequeue(out (NodeId Node, Announced Peer, PeerBatch Batch, byte[][] Rented) next))
         {
@@ -106,10 +113,10 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
 
     void IFrameEncoder<PeerBatch>.Encode(in PeerBatch message, FrameWriter frames)
     {
-        Protos.PeerBatch encoded = PhysicsSerializer.Encode(message);
-        int bytes = encoded.CalculateSize();
+        int bytes = ProtoSize.Of<PeerBatchCodec, PeerBatch>(message);
         frames.Reserve(FrameKind.AkkaBatch, bytes);
-        encoded.WriteTo(frames.Output.GetSpan(bytes)[..bytes]);
+        var writer = new ProtoWriter(frames.Output.GetSpan(bytes)[..bytes]);
+        PeerBatchCodec.Encode(ref writer, message);
         frames.Output.Advance(bytes);
         frames.End();
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Runtime.Serialization;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
 using Akka.Actor;
 using Google.Protobuf;
@@ -20,31 +21,53 @@ internal sealed class LinkBatch(PeerBatch batch, byte[] rented) : INoSerializati
     public static LinkBatch Read(ReadOnlySpan<byte> body)
     {
         byte[] rented = ArrayPool<byte>.Shared.Rent(body.Length);
-        var lines = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>();
-        var others = new Protos.PeerBatch();
         var reader = new ProtoReader(body);
-        int unread = 0;
+        var lines = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>(reader.Count(Protos.PeerBatch.LinesFieldNumber));
+        var calls = ImmutableArray.CreateBuilder<PeerCall>(reader.Count(Protos.PeerBatch.CallsFieldNumber));
+        var requests = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>(initialCapacity: 0);
+        NodeId from = default;
+        string cluster = "";
+        TimeSpan delay = default;
+        bool takesCalls = false;
         for (int start = 0; reader.Next(out int field); start = reader.Position)
         {
-            if (field != Protos.PeerBatch.LinesFieldNumber)
+            switch (field)
             {
-                reader.Skip();
-                continue;
+                case Protos.PeerBatch.FromNodeFieldNumber:
+                    from = new NodeId(reader.UInt64());
+                    break;
+                case Protos.PeerBatch.ClusterFieldNumber:
+                    cluster = reader.String(body.Length);
+                    break;
+                case Protos.PeerBatch.LoadDelayMsFieldNumber:
+                    delay = TimeSpan.FromMilliseconds(reader.UInt32());
+                    break;
+                case Protos.PeerBatch.LinesFieldNumber:
+                    ReadOnlySpan<byte> line = reader.Bytes();
+                    line.CopyTo(rented.AsSpan(start));
+                    lines.Add(rented.AsMemory(start, line.Length));
+                    break;
+                case Protos.PeerBatch.RequestsFieldNumber:
+                    requests.Add(reader.Bytes().ToArray());
+                    break;
+                case Protos.PeerBatch.CallsFieldNumber:
+                    calls.Add(PeerBatchCodec.ReadCall(reader.Bytes().ToArray()));
+                    break;
+                case Protos.PeerBatch.TakesCallsFieldNumber:
+                    takesCalls = reader.Bool();
+                    break;
+                default:
+                    reader.Skip();
+                    break;
             }
-
-            if (unread < start)
-            {
-                others.MergeFrom(body[unread..start]);
-            }
-
-            ReadOnlySpan<byte> line = reader.Bytes();
-            line.CopyTo(rented.AsSpan(start));
-            lines.Add(rented.AsMemory(start, line.Length));
-            unread = reader.Position;
         }
 
-        others.MergeFrom(reader.Failed ? throw new SerializationException("the frame's body holds no batch") : body[unread..]);
-        return new LinkBatch(PhysicsSerializer.BatchOf(others) with { Lines = lines.DrainToImmutable() }, rented);
+        var batch = new PeerBatch(from, cluster, delay, lines.DrainToImmutable(), requests.DrainToImmutable())
+        {
+            Calls = calls.DrainToImmutable(),
+            TakesCalls = takesCalls,
+        };
+        return reader.Failed ? throw new SerializationException("the frame's body holds no batch") : new LinkBatch(batch, rented);
     }
 
     public void Dispose()

@@ -58,6 +58,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private ulong _registryIncarnation;
     private int _failedOpenings;
     private bool _isRefused;
+    private Action<object>? _handle;
 
     /// <param name="started">Completed when the groups of the settings are recovered, with whether this is the first start; or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
@@ -143,7 +144,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         return Directive.Stop;
     });
 
-    protected override void OnReceive(object message) => _loop.Iterate(Handle, message);
+    protected override void OnReceive(object message) => _loop.Iterate(_handle ??= Handle, message);
 
     private void Handle(object message)
     {

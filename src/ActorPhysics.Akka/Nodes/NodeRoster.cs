@@ -20,7 +20,7 @@ internal sealed class NodeRoster : INodeDirectory
     private static readonly TimeSpan RestAfterLoss = TimeSpan.FromMilliseconds(500);
 
     private readonly ExtendedActorSystem _system;
-    private readonly SortedDictionary<NodeId, Known> _nodes = [];
+    private readonly SortedList<NodeId, Known> _nodes = [];
     private readonly SortedDictionary<NodeId, MonotonicTime> _down = [];
 
     private sealed record Known(ClusterNodeStatus Node, Address Address, IActorRef Actor);
@@ -89,11 +89,11 @@ internal sealed class NodeRoster : INodeDirectory
             return Self;
         }
 
-        foreach ((NodeId node, Known known) in _nodes)
+        for (int i = 0; i < _nodes.Count; i++)
         {
-            if (AreSame(known.Address, address))
+            if (AreSame(_nodes.GetValueAtIndex(i).Address, address))
             {
-                return node;
+                return _nodes.GetKeyAtIndex(i);
             }
         }
 

@@ -17,6 +17,8 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
 
     private readonly int _maxBytes = Math.Min(64 * 1024, roster.Frame.MaxBytes);
     private readonly Dictionary<NodeId, Pending> _batches = [];
+    private readonly List<ReadOnlyMemory<byte>> _lines = [];
+    private readonly List<ReadOnlyMemory<byte>> _requests = [];
     private bool _isFlushPosted;
 
     /// <summary>Carries the batches in place of Akka.Remote, to the peers that it is connected with.</summary>
@@ -131,13 +133,25 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
         pending.Bytes = 0;
     }
 
-    private PeerBatch BatchOf(Pending pending) => new(
-        roster.Self,
-        cluster,
-        roster.Load.Delay,
-        [.. pending.Messages.OfType<LineParcel>().Select(line => line.Body)],
-        [.. pending.Messages.OfType<NodeRequest>().Select(request => request.Request)])
-    { Calls = [.. pending.Calls] };
+    private PeerBatch BatchOf(Pending pending)
+    {
+        foreach (IPhysicsMessage message in pending.Messages)
+        {
+            if (message is LineParcel line)
+            {
+                _lines.Add(line.Body);
+            }
+            else
+            {
+                _requests.Add(((NodeRequest)message).Request);
+            }
+        }
+
+        var batch = new PeerBatch(roster.Self, cluster, roster.Load.Delay, [.. _lines], [.. _requests]) { Calls = [.. pending.Calls] };
+        _lines.Clear();
+        _requests.Clear();
+        return batch;
+    }
 
     private void Tell(NodeId node, IPhysicsMessage message) => roster.ActorOf(node)?.Tell(message, roster.Door);
 

@@ -43,6 +43,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
     private IActorRef _reader = ActorRefs.Nobody;
     private ICancelable? _nextLook;
     private int _failedLooks;
+    private Action<object>? _handle;
 
     /// <summary>Its own; 0 until it is certain that no other system has begun the same one.</summary>
     private ulong _incarnation;
@@ -136,7 +137,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
         }
     }
 
-    protected override void OnCommand(object message) => Loop.Iterate(Handle, message);
+    protected override void OnCommand(object message) => Loop.Iterate(_handle ??= Handle, message);
 
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {

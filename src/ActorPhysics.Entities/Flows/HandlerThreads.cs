@@ -1,12 +1,17 @@
+using ActorPhysics.Actors.Runtime;
+
 namespace ActorPhysics.Entities.Flows;
 
 /// <summary>
 /// The threads that run handlers. The .NET pool adds only a thread or two a second when its threads block, and Akka's heartbeats would wait with the other
 /// entities. Here one thread works until a monitor sees work wait behind a busy one.
 /// </summary>
-internal sealed class HandlerThreads
+internal sealed class HandlerThreads : ISleeper
 {
     private const int TickMs = 2;
+
+    // After a tick at which no handler ran. Each tick takes the processor from another thread.
+    private const int IdleTickMs = 8;
     private const int QuietTicksUntilPause = 50;
     private const int IdleMsUntilExit = 20_000;
 
@@ -40,8 +45,16 @@ internal sealed class HandlerThreads
             {
                 _isMonitoring.Set();
             }
+        }
 
-            WakeUpTo(_busy.Blocked + 1);
+        Round.WakeAtEnd(this);
+    }
+
+    void ISleeper.Wake()
+    {
+        lock (_queue)
+        {
+            WakeUpTo(_queue.Count == 0 ? 0 : _busy.Blocked + 1);
         }
     }
 
@@ -64,12 +77,13 @@ internal sealed class HandlerThreads
     private void RunMonitor()
     {
         using var never = new ManualResetEventSlim(initialState: false, spinCount: 0);
-        while (!never.Wait(TickMs))
+        for (int waitMs = TickMs; !never.Wait(waitMs);)
         {
             ReviseLimit();
             lock (_queue)
             {
                 (_tick, _busy) = (_tick + 1, (0, _busy.Current, _busy.Last + _busy.Blocked));
+                waitMs = _busy.Last + _busy.Blocked == 0 ? IdleTickMs : TickMs;
                 if (_queue.OldestTick < _tick - 1)
                 {
                     // Doubling passes a thousand blocked handlers in twenty ticks.

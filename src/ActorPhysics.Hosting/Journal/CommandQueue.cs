@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Hosting.Loops;
 
 namespace ActorPhysics.Hosting.Journal;
@@ -6,7 +7,7 @@ namespace ActorPhysics.Hosting.Journal;
 /// What a journal's thread is to do, from many threads to one. It is as long as what its callers have outstanding: each of them waits for
 /// its tickets and bounds them.
 /// </summary>
-internal sealed class CommandQueue<TCommand>(int spinIterations) : IDisposable
+internal sealed class CommandQueue<TCommand>(int spinIterations) : ISleeper, IDisposable
     where TCommand : struct
 {
     private readonly Lock _gate = new();
@@ -19,9 +20,9 @@ internal sealed class CommandQueue<TCommand>(int spinIterations) : IDisposable
     private bool _isClosed;
 
     /// <summary>Adds a command; false when the queue is closed.</summary>
-    public bool TryAdd(in TCommand command)
+    /// <param name="isAwaited">Whether the caller may block until the command is done.</param>
+    public bool TryAdd(in TCommand command, bool isAwaited = true)
     {
-        bool wakes;
         lock (_gate)
         {
             if (_isClosed)
@@ -31,15 +32,38 @@ internal sealed class CommandQueue<TCommand>(int spinIterations) : IDisposable
 
             _incoming.Add(command);
             Volatile.Write(ref _count, _incoming.Count);
-            wakes = TakeOverWaking();
+            if (!_isAsleep)
+            {
+                return true;
+            }
         }
 
-        if (wakes)
+        if (isAwaited)
         {
-            _nap.End();
+            Wake();
+        }
+        else
+        {
+            Round.WakeAtEnd(this);
         }
 
         return true;
+    }
+
+    /// <summary>Of all who find the thread asleep one wakes it, outside of the gate, which the woken thread wants at once.</summary>
+    public void Wake()
+    {
+        lock (_gate)
+        {
+            if (!_isAsleep)
+            {
+                return;
+            }
+
+            _isAsleep = false;
+        }
+
+        _nap.End();
     }
 
     /// <summary>
@@ -80,27 +104,14 @@ internal sealed class CommandQueue<TCommand>(int spinIterations) : IDisposable
     /// <summary>Takes no more commands; what is queued is still handed out.</summary>
     public void Close()
     {
-        bool wakes;
         lock (_gate)
         {
             _isClosed = true;
-            wakes = TakeOverWaking();
         }
 
-        if (wakes)
-        {
-            _nap.End();
-        }
+        Wake();
     }
 
     /// <summary>Once the journal's thread has ended.</summary>
     public void Dispose() => _nap.Dispose();
-
-    /// <summary>Of all who find the thread asleep one wakes it, outside of the gate, which the woken thread wants at once.</summary>
-    private bool TakeOverWaking()
-    {
-        bool wasAsleep = _isAsleep;
-        _isAsleep = false;
-        return wasAsleep;
-    }
 }

@@ -115,7 +115,7 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
             log.Admit(first, records.Count);
         }
 
-        ObjectDisposedException.ThrowIf(!_queue.TryAdd(LogCommand.Append(log, first, records, ticket, callback)), this);
+        ObjectDisposedException.ThrowIf(!_queue.TryAdd(LogCommand.Append(log, first, records, ticket, callback), isAwaited: false), this);
     }
 
     public void DeleteThrough(JournalStreamId stream, JournalSequence through)

@@ -34,7 +34,8 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
     private int _handled;
     private readonly HashSet<IDisposable> _owned = [];
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Thread _thread;
+    private Thread _thread;
+    private bool _isGuest;
     private List<ILoopWork> _afterOutput = [];
     private List<ILoopWork> _runningAfterOutput = [];
     private List<IFlushable> _toFlush = [];
@@ -52,7 +53,7 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxPostedPerIteration, 1, nameof(options));
         _options = options;
         _logger = logger;
-        _thread = new Thread(RunThread) { Name = options.Name, IsBackground = true };
+        _thread = new Thread(Run) { Name = options.Name, IsBackground = true };
     }
 
     public MonotonicTime Now => _now;
@@ -65,6 +66,13 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
     /// <summary>Starts the thread. Work may be posted before.</summary>
     public void Start() => _thread.Start();
 
+    /// <summary>In place of <see cref="Start"/>. The calling thread must soon call <see cref="Run"/>, and only it may stop the loop.</summary>
+    internal void MoveToThisThread()
+    {
+        _thread = Thread.CurrentThread;
+        _isGuest = true;
+    }
+
     /// <summary>
     /// Ends the loop and waits for its thread, unless called on it. What the loop owns is disposed on the loop. Work that is still posted
     /// is dropped.
@@ -72,6 +80,13 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
     public void Stop()
     {
         _stopping = true;
+        if (_isGuest && IsCurrent && !_ended)
+        {
+            // Its host expects the ports to be free.
+            RunPosted();
+            End(fault: null);
+        }
+
         if (IsCurrent || _ended)
         {
             return;
@@ -143,8 +158,10 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
 
     public void LoopFault(object source, Exception fault) => LoopLog.WorkFaulted(_logger, _options.Name, source.GetType().Name, fault);
 
-    private void RunThread()
+    /// <summary>Returns when the loop has ended.</summary>
+    internal void Run()
     {
+        Round.UseOnThisThread();
         Exception? loopsFault = null;
         try
         {
@@ -163,7 +180,12 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
             LoopLog.LoopFaulted(_logger, _options.Name, fault);
         }
 
-        End(loopsFault);
+        if (!_ended)
+        {
+            End(loopsFault);
+        }
+
+        Round.End();
     }
 
     /// <summary>One iteration.</summary>
@@ -180,6 +202,11 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
         _now = MonotonicClock.Read();
         bool worked = HandleReady();
         worked |= RunPosted();
+        if (_ended)
+        {
+            return false;
+        }
+
         if (_handled == _ready.Count)
         {
             worked |= _timers.FireDue(_now, this) > 0;
@@ -187,6 +214,7 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
 
         worked |= _runnables.RunTurns(_options.MaxTurnsPerIteration, this) > 0;
         FlushAll();
+        Round.End();
         RunAfterOutput();
         return worked;
     }
@@ -208,6 +236,7 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
         _runningAfterOutput.Clear();
         _runnables.RunTurns(_options.MaxTurnsPerIteration, this);
         FlushAll();
+        Round.End();
     }
 
     private void PollSockets(MonotonicTime spinUntil)

@@ -180,6 +180,7 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
     private void RunThread()
     {
         _current = this;
+        Round.UseOnThisThread();
         while (Gate.AwaitIteration())
         {
             Now = MonotonicClock.Read();
@@ -191,6 +192,7 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
             _input.Run(_network);
             RunTurns();
             Output.Publish();
+            Round.End();
             for (int left = _afterOutput.Count; left > 0; left--)
             {
                 _network.RunGuarded(_afterOutput.Dequeue());
@@ -198,6 +200,7 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
 
             RunTurns();
             FinishWork();
+            Round.End();
         }
     }
 

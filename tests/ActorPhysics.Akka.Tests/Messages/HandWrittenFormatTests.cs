@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Wal;
+using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
 
 namespace ActorPhysics.Akka.Tests.Messages;
@@ -44,7 +45,11 @@ public sealed class HandWrittenFormatTests
                 LoadDelayMs = 9,
                 Lines = { Enumerable.Range(0, lines).Select(_ => SomeBytes()) },
                 Requests = { SomeBytes() },
-                Calls = { new Protos.PeerCall { Link = 7, Requests = { SomeBytes() } } },
+                Calls =
+                {
+                    new Protos.PeerCall { Link = 7, Requests = { SomeBytes(), SomeBytes() } },
+                    new Protos.PeerCall { Link = 8, Responses = SomeResponses(lines + 1, hasProof: lines % 2 == 0, takesBatches: lines % 3 > 0) },
+                },
                 TakesCalls = true,
             };
             byte[] frame = sent.ToByteArray();
@@ -53,8 +58,17 @@ public sealed class HandWrittenFormatTests
             using var read = LinkBatch.Read(frame);
             Array.Clear(frame);
             Assert.Equal(sent, PhysicsSerializer.Encode(read.Batch));
+            Assert.Equal(sent.ToByteArray(), ProtoEncoding.ToArray<PeerBatchCodec, PeerBatch>(read.Batch));
         }
     }
+
+    private Protos.ResponseBatch SomeResponses(int count, bool hasProof, bool takesBatches) => new()
+    {
+        Responses = { Enumerable.Range(0, count).Select(_ => SomeBytes()) },
+        Proofs = { hasProof ? [ByteString.CopyFromUtf8("proof")] : (ByteString[])[] },
+        ProofOf = { Enumerable.Range(1, count).Select(place => hasProof && place == count ? 1u : 0) },
+        TakesBatches = takesBatches,
+    };
 
     private ByteString SomeBytes()
     {

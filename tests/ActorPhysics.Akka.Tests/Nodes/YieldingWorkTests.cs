@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Loops;
 using Akka.Actor;
@@ -43,7 +42,6 @@ public sealed class YieldingWorkTests() : TestKit($$"""
             if (!_loop.Take(message))
             {
                 other.Tell("other", observer);
-                SpinWait.SpinUntil(() => BootClock.Read().Since(_loop.Now) >= YieldingWork.LongIteration);
                 ((IEventLoop)_loop).PostAfterOutput(this);
             }
         }

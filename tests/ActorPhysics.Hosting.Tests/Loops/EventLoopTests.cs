@@ -27,6 +27,26 @@ public sealed class EventLoopTests : IDisposable
     }
 
     [Fact]
+    public async Task A_thread_that_gets_work_in_an_iteration_is_woken_once_at_its_end()
+    {
+        var sleeper = new Sleeper();
+
+        int meanwhile = await _loop.InvokeAsync(() =>
+        {
+            Round.WakeAtEnd(sleeper);
+            Round.WakeAtEnd(sleeper);
+            return sleeper.WakeUps;
+        }).Within();
+
+        Assert.Equal(0, meanwhile);
+        Assert.Equal(1, await _loop.InvokeAsync(() => sleeper.WakeUps).Within());
+
+        // Off the loop, no round would end.
+        Round.WakeAtEnd(sleeper);
+        Assert.Equal(2, sleeper.WakeUps);
+    }
+
+    [Fact]
     public async Task What_several_threads_post_runs_once_each_and_in_order_per_thread()
     {
         const int Threads = 4;
@@ -348,5 +368,12 @@ public sealed class EventLoopTests : IDisposable
     {
         public bool DisposedOnLoop { get; private set; }
         public void Dispose() => DisposedOnLoop = loop.IsCurrent;
+    }
+
+    private sealed class Sleeper : ISleeper
+    {
+        public int WakeUps { get; private set; }
+
+        public void Wake() => WakeUps++;
     }
 }
