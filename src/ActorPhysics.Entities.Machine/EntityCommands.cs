@@ -37,8 +37,19 @@ internal static class EntityCommands
     /// <returns><see cref="Verdict.Unspecified"/> if a patch does not fit its state, or the patches give too much.</returns>
     public static Verdict Commit(EntityTables tables, in ApplyContext context, ByteString key, Commit commit)
     {
+        try
+        {
+            return Commit(tables, context, key, tables.Rows.ReadForCommit(key.Span), commit);
+        }
+        finally
+        {
+            tables.Rows.Memory.Release();
+        }
+    }
+
+    private static Verdict Commit(EntityTables tables, in ApplyContext context, ByteString key, EntityRow row, Commit commit)
+    {
         ReadOnlySpan<byte> entity = key.Span;
-        EntityRow row = tables.RowOf(entity);
 
         // A commit without outcomes only declares indexes. While a transaction is undecided, its lock holds the version, but neither the horizon of
         // receipts nor the token of a timer.
@@ -50,7 +61,7 @@ internal static class EntityCommands
             return verdict;
         }
 
-        if (!TryExpandPatches(row, commit, out ByteString?[]? patches))
+        if (!TryExpandPatches(row, commit, tables.Rows.Memory, out ByteString?[]? patches))
         {
             return Verdict.Unspecified;
         }
@@ -106,7 +117,7 @@ internal static class EntityCommands
 
     /// <summary>Gives each outcome with a patch its whole state.</summary>
     /// <param name="patches">By outcome; null if none has one.</param>
-    private static bool TryExpandPatches(EntityRow row, Commit commit, out ByteString?[]? patches)
+    private static bool TryExpandPatches(EntityRow row, Commit commit, CommitMemory memory, out ByteString?[]? patches)
     {
         patches = null;
         ByteString state = row.State;
@@ -117,7 +128,7 @@ internal static class EntityCommands
             if (outcome.HasPatch)
             {
                 room -= StatePatch.LengthOf(outcome.Patch.Span);
-                if (room < 0 || StatePatch.TryApply(state.Span, outcome.Patch.Span) is not { } whole)
+                if (room < 0 || StatePatch.TryApply(state.Span, outcome.Patch.Span, memory) is not { } whole)
                 {
                     return false;
                 }

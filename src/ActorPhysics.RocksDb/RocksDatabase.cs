@@ -35,7 +35,13 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         return () => _snapshots.Values.Any(number => number <= last);
     }
 
-    public byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key)
+    public byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key) =>
+        TryRead(pin, table, key, static length => GC.AllocateUninitializedArray<byte>(length), out ReadOnlyMemory<byte> value)
+        && MemoryMarshal.TryGetArray(value, out ArraySegment<byte> whole)
+            ? whole.Array
+            : null;
+
+    public bool TryRead(IDisposable? pin, byte table, ReadOnlySpan<byte> key, Func<int, Memory<byte>> allocate, out ReadOnlyMemory<byte> value)
     {
         using var use = new Use(this, pin);
         ReadOnlySpan<byte> stored = KeyOf(table, key, stackalloc byte[ShortKeyBytes]);
@@ -44,7 +50,8 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         try
         {
             Native.Check(error);
-            return found == 0 ? null : new ReadOnlySpan<byte>(Native.PinnablesliceValue(found, out nuint length), (int)length).ToArray();
+            value = found == 0 ? default : CopyOf(found, allocate);
+            return found != 0;
         }
         finally
         {
@@ -144,6 +151,14 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         stored[0] = table;
         key.CopyTo(stored[1..]);
         return stored;
+    }
+
+    private static Memory<byte> CopyOf(nint slice, Func<int, Memory<byte>> allocate)
+    {
+        var bytes = new ReadOnlySpan<byte>(Native.PinnablesliceValue(slice, out nuint length), (int)length);
+        Memory<byte> copy = allocate(bytes.Length);
+        bytes.CopyTo(copy.Span);
+        return copy;
     }
 
     private static bool ReadPage(nint iterator, int maxEntries, List<StoreEntry> page)

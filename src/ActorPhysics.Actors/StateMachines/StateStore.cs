@@ -150,6 +150,31 @@ public sealed class StateStore : IRevised
         }
     });
 
+    /// <summary>As <see cref="TryGet"/>, for a large value that is needed briefly. One from the disk goes into memory of the caller's.</summary>
+    internal bool TryRead(ReadOnlySpan<byte> key, Func<int, Memory<byte>> allocate, out ReadOnlyMemory<byte> value)
+    {
+        if (_disk is null || Hidden is not null || _recent.TryGet(key, out _))
+        {
+            return TryGet(key, out value);
+        }
+
+        RowsRead++;
+        byte[]? added = _added?.Find(key);
+        value = added;
+        return added is not null || _disk.TryRead(key, allocate, out value);
+    }
+
+    /// <summary>
+    /// Scans the front of a queue whose keys share their first byte. It ends before the keys that wait for the disk since <see cref="Add"/>, which
+    /// another scan would first sort among the recent changes. Scan or fork nothing else while the cursor is in use.
+    /// </summary>
+    /// <param name="rest">Where <see cref="Scan"/> must go on; null if the cursor reaches the end of the queue.</param>
+    internal StoreCursor ScanFront(ReadOnlySpan<byte> from, int expectedRows, out byte[]? rest)
+    {
+        rest = _added?.LowerBound(from);
+        return new StoreCursor(this, _recent, _disk, from, rest ?? [checked((byte)(from[0] + 1))], Hidden, expectedRows);
+    }
+
     /// <summary>Keeps the array itself. Returns whether the key is new.</summary>
     internal bool PutOwned(ReadOnlySpan<byte> key, byte[] value)
     {

@@ -22,17 +22,25 @@ public sealed class StoreCursor
     // Null once the last page is read. Reading in pages leaves no native iterator to dispose.
     private IStoreView? _disk;
     private byte[] _nextPageKey;
-    private int _pageEntries = FirstPageEntries;
+    private int _pageEntries;
+    private int _laterPageEntries = 8 * FirstPageEntries;
     private int _place = -1;
 
     // The current entry is the recent one (below 0), the one from disk (above 0), or a recent one that hides it (0).
     private int _order;
 
     internal StoreCursor(
-        StateStore store, CowTree<byte[]?> recent, IStoreView? disk, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, HiddenRows? hidden)
+        StateStore store,
+        CowTree<byte[]?> recent,
+        IStoreView? disk,
+        ReadOnlySpan<byte> from,
+        ReadOnlySpan<byte> to,
+        HiddenRows? hidden,
+        int expectedRows = 0)
     {
         (_store, _revision, _disk, _to) = (store, store.Revision, disk, hidden?.EndOfScan(to) ?? to.ToArray());
         _hidden = hidden;
+        _pageEntries = Math.Min(FirstPageEntries + expectedRows, MaxPageEntries);
         _recent = recent.Scan(from);
         _nextPageKey = disk is null ? [] : from.ToArray();
     }
@@ -82,7 +90,8 @@ public sealed class StoreCursor
         if (_disk is not null && _disk.Scan(_nextPageKey, _to, _pageEntries, _page))
         {
             _nextPageKey = [.. _page[^1].Key, 0];
-            _pageEntries = Math.Min(8 * _pageEntries, MaxPageEntries);
+            _pageEntries = _laterPageEntries;
+            _laterPageEntries = Math.Min(8 * _pageEntries, MaxPageEntries);
         }
         else
         {

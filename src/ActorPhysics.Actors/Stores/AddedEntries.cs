@@ -58,6 +58,14 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
         return kind.Index.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out Entry found) ? ValueOf(found).ToArray() : null;
     }
 
+    /// <summary>No key here lies from <paramref name="from"/> up to the result. Null if none has the same first byte.</summary>
+    public byte[]? LowerBound(ReadOnlySpan<byte> from) => _kinds[KindOf(from)] switch
+    {
+        null => null,
+        { IsSorted: true, Entries: [var first, ..] } when KeyOf(first).SequenceCompareTo(from) > 0 => KeyOf(first).ToArray(),
+        _ => from.ToArray(),
+    };
+
     /// <summary>Passes on all entries in the order of their keys. This object is unusable afterwards.</summary>
     public void Drain(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> put)
     {

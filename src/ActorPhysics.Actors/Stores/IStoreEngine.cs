@@ -32,6 +32,14 @@ public interface IEmbeddedDatabase : IDisposable
     /// <param name="pin">From <see cref="Pin"/>; null for the present contents.</param>
     byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key);
 
+    /// <inheritdoc cref="IStoreView.TryRead"/>
+    bool TryRead(IDisposable? pin, byte table, ReadOnlySpan<byte> key, Func<int, Memory<byte>> allocate, out ReadOnlyMemory<byte> value)
+    {
+        byte[]? found = Get(pin, table, key);
+        value = found;
+        return found is not null;
+    }
+
     /// <inheritdoc cref="IStoreView.Scan"/>
     bool Scan(IDisposable? pin, byte table, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page);
 

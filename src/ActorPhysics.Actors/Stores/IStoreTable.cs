@@ -10,6 +10,14 @@ internal interface IStoreView
 {
     byte[]? Get(ReadOnlySpan<byte> key);
 
+    /// <summary>As <see cref="Get"/>. It may put the value into memory from <paramref name="allocate"/>, which gets the length.</summary>
+    bool TryRead(ReadOnlySpan<byte> key, Func<int, Memory<byte>> allocate, out ReadOnlyMemory<byte> value)
+    {
+        byte[]? found = Get(key);
+        value = found;
+        return found is not null;
+    }
+
     /// <summary>Adds the first entries of a range to <paramref name="page"/>; fewer if they are large. Returns whether more may follow.</summary>
     /// <param name="to">Exclusive; empty for no bound.</param>
     bool Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page);

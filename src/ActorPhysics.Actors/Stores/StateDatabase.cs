@@ -228,6 +228,19 @@ internal sealed class StateDatabase : IDisposable
             }
         }
 
+        public bool TryRead(ReadOnlySpan<byte> key, Func<int, Memory<byte>> allocate, out ReadOnlyMemory<byte> value)
+        {
+            try
+            {
+                using DiskWaits.Reading? timed = owner._node.Ports.Waits?.Begin();
+                return owner.Sound.TryRead(pin, number, key, allocate, out value);
+            }
+            catch (IOException fault)
+            {
+                throw owner.Fail(fault.Message);
+            }
+        }
+
         public bool Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page)
         {
             try

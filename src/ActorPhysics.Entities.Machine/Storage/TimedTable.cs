@@ -9,6 +9,7 @@ namespace ActorPhysics.Entities.Machine;
 internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable? origin)
 {
     private ulong? _earliest = origin?._earliest;
+    private int _lastTaken;
 
     /// <summary>No key has an earlier time.</summary>
     public ulong Earliest => _earliest ??= From(0) is var cursor && cursor.MoveNext() ? EntityKeys.TimeOf(cursor.Key) : ulong.MaxValue;
@@ -36,18 +37,20 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
     }
 
     /// <summary>Deletes and returns keys from the front.</summary>
+    /// <param name="takes">It may look keys up, but must not scan.</param>
     public List<byte[]> TakeWhile(Func<StoreCursor, bool> takes)
     {
-        List<byte[]> taken = [];
-        List<int> valueBytes = [];
-        StoreCursor cursor = From(Earliest);
-        bool hasNext;
-        while ((hasNext = cursor.MoveNext()) && takes(cursor))
+        List<byte[]> taken = new(_lastTaken);
+        List<int> valueBytes = new(_lastTaken);
+        StoreCursor cursor = store.ScanFront(EntityKeys.Timed(table, Earliest), _lastTaken, out byte[]? rest);
+        bool hasNext = Collect();
+        if (!hasNext && rest is not null)
         {
-            taken.Add(cursor.Key.ToArray());
-            valueBytes.Add(cursor.Value.Length);
+            cursor = store.Scan(rest, [(byte)(table + 1)]);
+            hasNext = Collect();
         }
 
+        _lastTaken = taken.Count;
         _earliest = hasNext ? EntityKeys.TimeOf(cursor.Key) : ulong.MaxValue;
         for (int i = 0; i < taken.Count; i++)
         {
@@ -55,6 +58,23 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
         }
 
         return taken;
+
+        // Returns whether the cursor stands at a row that stays.
+        bool Collect()
+        {
+            while (cursor.MoveNext())
+            {
+                if (!takes(cursor))
+                {
+                    return true;
+                }
+
+                taken.Add(cursor.Key.ToArray());
+                valueBytes.Add(cursor.Value.Length);
+            }
+
+            return false;
+        }
     }
 
     private List<byte[]> Take(ulong time, int limit) => TakeWhile(row => EntityKeys.TimeOf(row.Key) <= time && limit-- > 0);

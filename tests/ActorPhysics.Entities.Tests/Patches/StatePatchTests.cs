@@ -28,7 +28,7 @@ public sealed class StatePatchTests
         byte[] patch = Diff(before, after)!;
 
         Assert.InRange(patch.Length, 1, maxBytes);
-        Assert.Equal(after, StatePatch.TryApply(before, patch));
+        Assert.Equal(after, StatePatch.TryApply(before, patch)?.ToArray());
     }
 
     [Fact]
@@ -50,8 +50,8 @@ public sealed class StatePatchTests
             if (Diff(before, [.. after]) is { } patch)
             {
                 patched++;
-                Assert.Equal(after, StatePatch.TryApply(before, patch));
-                Assert.Equal(before, StatePatch.TryApply([.. after], StatePatch.Invert(before, patch)));
+                Assert.Equal(after, StatePatch.TryApply(before, patch)?.ToArray());
+                Assert.Equal(before, StatePatch.TryApply([.. after], StatePatch.Invert(before, patch))?.ToArray());
             }
         }
 

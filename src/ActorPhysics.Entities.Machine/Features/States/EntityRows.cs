@@ -14,6 +14,21 @@ internal sealed class EntityRows(EntityTables tables)
     public const int MinBaseBytes = 2048;
     private const int BytesPerEditedByte = 16;
 
+    public CommitMemory Memory { get; } = new();
+
+    /// <summary>The row with a state that is valid until <see cref="Memory"/> is released.</summary>
+    public EntityRow ReadForCommit(ReadOnlySpan<byte> entity)
+    {
+        EntityRow row = ReadHead(entity);
+        if (row.HasEdits)
+        {
+            Memory.Base = tables.Store.TryRead(BaseKeyOf(entity), Memory.Allocate, out ReadOnlyMemory<byte> whole) ? whole : throw NoBase();
+            row.State = UnsafeByteOperations.UnsafeWrap(row.Edits.IsEmpty ? whole : StatePatch.Apply(whole.Span, row.Edits.Span, Memory));
+        }
+
+        return row;
+    }
+
     /// <summary>The row with its state.</summary>
     public EntityRow Read(ReadOnlySpan<byte> entity) => WithState(entity, ReadHead(entity));
 
@@ -27,14 +42,14 @@ internal sealed class EntityRows(EntityTables tables)
     {
         if (head.HasEdits)
         {
-            ReadOnlyMemory<byte> whole = BaseOf(entity);
+            ReadOnlyMemory<byte> whole = tables.Store.TryGet(BaseKeyOf(entity), out ReadOnlyMemory<byte> stored) ? stored : throw NoBase();
             head.State = UnsafeByteOperations.UnsafeWrap(head.Edits.IsEmpty ? whole : StatePatch.Apply(whole.Span, head.Edits.Span));
         }
 
         return head;
     }
 
-    /// <summary>Chooses how the row's new state is stored. <see cref="Save"/> must follow.</summary>
+    /// <summary>Chooses how the new state of the row from <see cref="ReadForCommit"/> is stored. <see cref="Save"/> must follow.</summary>
     public void PlaceState(ReadOnlySpan<byte> entity, EntityRow row)
     {
         if (row.State.Length < MinBaseBytes)
@@ -50,7 +65,7 @@ internal sealed class EntityRows(EntityTables tables)
             tables.Store.Add(BaseKeyOf(entity), row.State.Span);
             row.Edits = ByteString.Empty;
         }
-        else if (StatePatch.TryCreate(BaseOf(entity).Span, row.State.Span, row.State.Length / BytesPerEditedByte) is { } edits)
+        else if (StatePatch.TryCreate(Memory.Base.Span, row.State.Span, row.State.Length / BytesPerEditedByte) is { } edits)
         {
             row.Edits = UnsafeByteOperations.UnsafeWrap(edits);
         }
@@ -71,7 +86,5 @@ internal sealed class EntityRows(EntityTables tables)
 
     private static byte[] BaseKeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Bases, .. entity];
 
-    private ReadOnlyMemory<byte> BaseOf(ReadOnlySpan<byte> entity) => tables.Store.TryGet(BaseKeyOf(entity), out ReadOnlyMemory<byte> whole)
-        ? whole
-        : throw new InvalidDataException("An entity's row names a base that the store lacks.");
+    private static InvalidDataException NoBase() => new("An entity's row names a base that the store lacks.");
 }

@@ -48,19 +48,19 @@ internal static class StatePatch
 
     /// <summary>For a patch from the store, which was checked when it came.</summary>
     /// <exception cref="InvalidDataException">The store is damaged.</exception>
-    public static byte[] Apply(ReadOnlySpan<byte> before, ReadOnlySpan<byte> patch) =>
-        TryApply(before, patch) ?? throw new InvalidDataException("A stored patch does not fit the state that it belongs to.");
+    public static ReadOnlyMemory<byte> Apply(ReadOnlySpan<byte> before, ReadOnlySpan<byte> patch, CommitMemory? memory = null) =>
+        TryApply(before, patch, memory) ?? throw new InvalidDataException("A stored patch does not fit the state that it belongs to.");
 
     /// <summary>Null if the patch is malformed, or was made for other bytes.</summary>
-    public static byte[]? TryApply(ReadOnlySpan<byte> before, ReadOnlySpan<byte> patch)
+    public static ReadOnlyMemory<byte>? TryApply(ReadOnlySpan<byte> before, ReadOnlySpan<byte> patch, CommitMemory? memory = null)
     {
         if (LengthOf(patch) is var length && (length <= 0 || length > before.Length + patch.Length))
         {
             return null;
         }
 
-        byte[] after = GC.AllocateUninitializedArray<byte>(length);
-        Span<byte> room = after;
+        Memory<byte> after = memory?.Allocate(length) ?? GC.AllocateUninitializedArray<byte>(length);
+        Span<byte> room = after.Span;
         for (ReadOnlySpan<byte> edits = patch[HeaderBytes..]; !edits.IsEmpty;)
         {
             if (!TryTake(ref edits, out int keep, out int drop, out ReadOnlySpan<byte> insert)
@@ -76,7 +76,12 @@ internal static class StatePatch
         }
 
         bool isWhole = before.Length == room.Length && before.TryCopyTo(room);
-        return isWhole && XxHash3.HashToUInt64(after) == BinaryPrimitives.ReadUInt64LittleEndian(patch[sizeof(uint)..]) ? after : null;
+        if (!isWhole || XxHash3.HashToUInt64(after.Span) != BinaryPrimitives.ReadUInt64LittleEndian(patch[sizeof(uint)..]))
+        {
+            return null;
+        }
+
+        return after;
     }
 
     /// <summary>Returns the patch that undoes one which applies to <paramref name="before"/>.</summary>
@@ -111,12 +116,17 @@ internal static class StatePatch
     {
         int length = 0;
         int most = Math.Min(one.Length, other.Length);
-        for (int step = 1024; step > 0; step /= 32)
+        for (int step = 1024; step > 1; step /= 32)
         {
             while (length + step <= most && one[^(length + step)..^length].SequenceEqual(other[^(length + step)..^length]))
             {
                 length += step;
             }
+        }
+
+        while (length < most && one[^(length + 1)] == other[^(length + 1)])
+        {
+            length++;
         }
 
         return length;
