@@ -83,7 +83,7 @@ start_orleans() {
   start_postgres_servers
   for i in 1 2 3; do
     # The template's settings of the runtime. Variables give their numbers in hexadecimal.
-    launch n$i DOTNET_gcServer="${ORLEANS_SERVER_GC:-1}" DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=7d0 \
+    launch n$i DOTNET_gcServer="${ORLEANS_SERVER_GC:-1}" DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=12c \
       "$(release tests/ActorPhysics.Peers ActorPhysics.Peers)" \
       silo $i http://127.0.0.1:510$i "Host=$PGHOST;Port=$PGPORT;Username=$PGUSER"
     await_http http://127.0.0.1:510$i/accounts/probe

@@ -29,6 +29,7 @@ for _, lines in ipairs({ 1, 50, 500 }) do
   operations["totals-" .. lines] = function(id) return wrk.format("GET", "/orders/" .. lines .. "/" .. id) end
 end
 operations["new-50"] = function() return wrk.format("POST", "/orders/50/" .. seed .. "-" .. sent, nil, "") end
+operations["cold-deposits"] = operations.deposits
 operations["watched-1"] = operations["changes-1"]
 
 function setup(thread) worker = thread end

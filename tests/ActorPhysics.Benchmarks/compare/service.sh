@@ -3,6 +3,7 @@
 #   SYSTEMS="entity entity-sqlite machine machine-fastest orleans restate"    There is also entity-fastest.
 #   LOADS                  Operations and their numbers of clients, such as "deposits:1 changes-50:64". By default all that a system has:
 #                          deposits, balances, transfers, hot-transfers; changes-N and totals-N for orders of 1, 50 or 500 lines; last, watched-1.
+#                          cold-deposits takes the first 30 s after the start.
 #   ROUNDS=3 SECS=6 ACCOUNTS=10000 ORDERS=1000 WATCHES=20000
 #   WARMUP=30              Seconds with 64 clients for the first operation. Each other one gets a third of that.
 #   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
@@ -14,17 +15,17 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/postgres.sh"
 . "$here/service-systems.sh"
 : "${SYSTEMS:=entity entity-sqlite machine machine-fastest orleans restate}"
-: "${LOADS:=deposits:1 $(echo {deposits,balances,transfers,hot-transfers,{changes,totals}-{1,50,500},watched-1}:64)}"
+: "${LOADS:=cold-deposits:64 deposits:1 $(echo {deposits,balances,transfers,hot-transfers,{changes,totals}-{1,50,500},watched-1}:64)}"
 : "${ROUNDS:=3}" "${SECS:=6}" "${ACCOUNTS:=10000}" "${ORDERS:=1000}" "${WATCHES:=20000}" "${WARMUP:=30}" "${BUILD:=yes}"
 builds=$repository/artifacts/service url=http://127.0.0.1:5101 opening_cents=1000000
 results=$builds/results.jsonl
 
-refuse() { tell "$*"; sed -n '2,10s/^# //p' "$0" >&2; exit 2; }
+refuse() { tell "$*"; sed -n '2,11s/^# //p' "$0" >&2; exit 2; }
 check_input() {
   local word tools=(wrk jq curl ip unshare)
   for word in $SYSTEMS; do [[ $word =~ ^((machine|entity)(-fastest)?|entity-sqlite|orleans|restate)$ ]] || refuse "unknown system: $word"; done
   for word in $LOADS; do
-    [[ $word =~ ^(deposits|balances|(hot-)?transfers|(changes|totals)-(1|50|500)|watched-1):[1-9][0-9]*$ ]] || refuse "unknown load: $word"
+    [[ $word =~ ^((cold-)?deposits|balances|(hot-)?transfers|(changes|totals)-(1|50|500)|watched-1):[1-9][0-9]*$ ]] || refuse "unknown load: $word"
   done
   for word in ROUNDS SECS ACCOUNTS ORDERS WATCHES WARMUP; do [[ ${!word} =~ ^[1-9][0-9]*$ ]] || refuse "$word must be a positive whole number"; done
   [ "$ACCOUNTS" -gt 1 ] || refuse "a transfer needs two accounts"
@@ -56,6 +57,11 @@ load() { # operation clients seconds
     def each(i): (\$after[i] - \$before[i]) / ([.acknowledged, 1] | max);
     {system: \"$system\", round: $round, operation: \"$1\", clients: $2, perSecond: (.acknowledged / .seconds),
      cpuUs: each(0), switches: each(1), diskBytes: each(2)} + ." <<< "$result" >> "$data/loads.jsonl"
+}
+
+measure() { # operation:clients seconds
+  load "${1%:*}" "${1#*:}" "$2"
+  tail -n 1 "$data/loads.jsonl" | tee -a "$data/measured.jsonl" >&2
 }
 
 # Only entities and Orleans have orders, and only entities have watches.
@@ -122,19 +128,19 @@ run() {
   mkdir "$data"
   "start_${system%-fastest}"
   tell "$system, round $round: processes ${pids[*]}"
+  for one in $loads; do [[ $one != cold-* ]] || measure "$one" 30; done
   [[ $loads != *transfers* ]] || fund_transfers
   for lines in $sizes; do http --parallel --fail-early --request POST "$url/orders/$lines/[1-$ORDERS]" > /dev/null; done
   # All warm-ups come first, or the first load would be measured on colder code than the others. Orders of all sizes run the same code.
-  for operation in $(sed -E 's/:.*//; s/watched/changes/' <<< "$loads" | awk -F - '!seen[$1]++'); do
+  for operation in $(sed -E '/^cold-/d; s/:.*//; s/watched/changes/' <<< "$loads" | awk -F - '!seen[$1]++'); do
     load "$operation" 64 "$seconds"
     seconds=$(((WARMUP + 2) / 3))
   done
   for one in $loads; do
-    operation=${one%:*}
-    [ "$operation" != watched-1 ] || http --max-time 300 --request POST "$url/watches/$WATCHES"
+    [[ $one != cold-* ]] || continue
+    [[ $one != watched-* ]] || http --max-time 300 --request POST "$url/watches/$WATCHES"
     sleep 1 # for the requests that the last load left in flight
-    load "$operation" "${one#*:}" "$SECS"
-    tail -n 1 "$data/loads.jsonl" | tee -a "$data/measured.jsonl" >&2
+    measure "$one" "$SECS"
   done
   [[ $loads != *deposits* ]] || audit_deposits
   [[ $loads != *transfers* ]] || audit_transfers
