@@ -71,7 +71,7 @@ public sealed class ActorPhysicsOptions
 
     /// <summary>
     /// True if the first start needs every founder, so that lost disks cannot lead to an empty cluster. With fewer than three founders it needs
-    /// every listed node. Off by default.
+    /// every listed node. On by default with <c>AddActorPhysics</c>, and off with <c>WithActorPhysics</c>.
     /// </summary>
     public bool? NeedsAllFounders { get; set; }
 
@@ -86,14 +86,18 @@ public sealed class ActorPhysicsOptions
 
     /// <summary>
     /// Keeps a node running that has lost the majority of its Akka cluster, so that its groups can be recovered from it. It ends only when it hears
-    /// that the majority has removed it. Ignored in a system with cluster singletons or Cluster Sharding, which would run twice. Off by default.
+    /// that the majority has removed it. Ignored in a system with cluster singletons or Cluster Sharding, which would run twice.
+    /// On by default with <c>AddActorPhysics</c>, and off with <c>WithActorPhysics</c>.
     /// </summary>
     public bool? StaysInMinority { get; set; }
 
     /// <summary>The <c>host:port</c> at which the node serves the command line and <c>ActorPhysicsClient</c>.</summary>
     public string? ClientAddress { get; set; }
 
-    /// <summary>Whether nodes reach each other at their <see cref="ClientAddress"/>, which is faster than Akka.Remote. Off by default.</summary>
+    /// <summary>
+    /// Whether nodes reach each other at their <see cref="ClientAddress"/>, which is faster than Akka.Remote. <c>AddActorPhysics</c> turns it on
+    /// if that address is set. Otherwise it is off by default.
+    /// </summary>
     public bool? DirectLink { get; set; }
 
     /// <summary>How many threads run this node's replicas; 1 by default. With more, whatever the machines of different groups share must be thread-safe.</summary>
@@ -125,7 +129,10 @@ public sealed class ActorPhysicsOptions
     /// <summary>The database's linq2db provider, such as <c>PostgreSQL.15</c>. SQLite by default.</summary>
     public string? ProviderName { get; set; }
 
-    /// <summary>What stores the replicas. SQL by default. A node whose data lies in the other store refuses to start.</summary>
+    /// <summary>
+    /// What stores the replicas. The default is the write-ahead log with <c>AddActorPhysics</c> and no <see cref="ProviderName"/>, and otherwise SQL.
+    /// A node whose data lies in the other store refuses to start.
+    /// </summary>
     public PhysicsJournalKind? Journal { get; set; }
 
     /// <summary>The folder of <see cref="PhysicsJournalKind.Wal"/>. By default the path of the SQLite file with <c>-log</c> added.</summary>

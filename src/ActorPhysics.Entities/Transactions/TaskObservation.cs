@@ -7,7 +7,8 @@ namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>
 /// Tells whether anybody has seen a task's exception. .NET keeps track of that, but publishes it only when the task is finalized, so this reads
-/// private fields. On a runtime without them, every failure counts as unseen, and no transaction commits wrongly.
+/// private fields. Without those of the exception, every failure counts as unseen. Without those of the continuations, a failure
+/// that passes to a forgotten task would go unnoticed.
 /// </summary>
 internal static class TaskObservation
 {

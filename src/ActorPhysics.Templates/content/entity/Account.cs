@@ -14,7 +14,14 @@ public sealed class Account : Entity<AccountState>
 {
     public Balance Handle(Deposit deposit) => new(State.Cents += deposit.Cents);
 
-    public Balance Handle(Withdraw withdraw) => withdraw.Cents <= State.Cents
-        ? new(State.Cents -= withdraw.Cents)
-        : throw new RefusedException("There is not enough money.");
+    public Balance Handle(Withdraw withdraw)
+    {
+        if (withdraw.Cents > State.Cents)
+        {
+            throw new RefusedException("There is not enough money.");
+        }
+
+        State.Cents -= withdraw.Cents;
+        return new Balance(State.Cents);
+    }
 }
