@@ -18,7 +18,7 @@ internal sealed class BlockingExecutorConfigurator(Config config, IDispatcherPre
 /// Dedicated threads that sleep as soon as they are idle. Those of Akka's fork-join executor yield many times first, which on a busy machine costs CPU time
 /// and puts them behind every other runnable thread.
 /// </summary>
-internal sealed class BlockingExecutor : ExecutorService, ILoopWork
+internal sealed class BlockingExecutor : ExecutorService
 {
     private static readonly TimeSpan LongestRound = TimeSpan.FromMilliseconds(1);
 
@@ -34,9 +34,8 @@ internal sealed class BlockingExecutor : ExecutorService, ILoopWork
     private readonly Stack<ThreadNap> _idle = new();
     private bool _isShutDown;
 
-    // While the one thread runs this loop, the mailboxes run as work that is posted to it.
-    private EventLoop? _guest;
-    private bool _isPosted;
+    // While there is one, the thread sleeps in its poll.
+    private volatile SharedLoop? _sockets;
 
     public BlockingExecutor(string id, int threads, bool isBackground)
         : base(id)
@@ -58,53 +57,21 @@ internal sealed class BlockingExecutor : ExecutorService, ILoopWork
     }
 
     /// <summary>Has this thread run a loop of sockets between its mailboxes, until one of them stops that loop.</summary>
-    /// <returns>False unless this is the only thread of such an executor.</returns>
-    public static bool TryHost(EventLoop loop)
-    {
-        if (_current is not { _threads: 1, _guest: null } executor)
-        {
-            return false;
-        }
-
-        loop.MoveToThisThread();
-        lock (executor._gate)
-        {
-            executor._guest = loop;
-            executor._isPosted = true;
-        }
-
-        return true;
-    }
+    /// <returns>Null unless this is the only thread of such an executor.</returns>
+    public static SharedLoop? TryHost(EventLoop loop) =>
+        _current is { _threads: 1, _sockets: null } executor ? executor._sockets = new SharedLoop(loop, executor.HasWork) : null;
 
     public override void Execute(IRunnable run)
     {
-        EventLoop? unaware;
         ThreadNap? sleeper;
         lock (_gate)
         {
             _work.Enqueue(_isShutDown ? throw new RejectedExecutionException($"{Id} is shut down") : run);
             _idle.TryPop(out sleeper);
-            unaware = _isPosted ? null : _guest;
-            _isPosted = true;
         }
 
-        unaware?.Post(this);
+        _sockets?.Wake();
         sleeper?.End();
-    }
-
-    void ILoopWork.RunOnLoop()
-    {
-        RunRound();
-        lock (_gate)
-        {
-            _isPosted = _work.Count > 0;
-            if (!_isPosted)
-            {
-                return;
-            }
-        }
-
-        _guest?.Post(this);
     }
 
     public override void Shutdown()
@@ -128,16 +95,8 @@ internal sealed class BlockingExecutor : ExecutorService, ILoopWork
         while (WaitForWork(nap))
         {
             RunRound();
+            _sockets?.FlushPosted();
             Round.End();
-            if (_guest is { } guest)
-            {
-                guest.Post(this);
-                guest.Run();
-                lock (_gate)
-                {
-                    _guest = null;
-                }
-            }
         }
     }
 
@@ -172,6 +131,14 @@ internal sealed class BlockingExecutor : ExecutorService, ILoopWork
         }
     }
 
+    private bool HasWork()
+    {
+        lock (_gate)
+        {
+            return _work.Count > 0;
+        }
+    }
+
     private IRunnable? Take()
     {
         lock (_gate)
@@ -183,6 +150,13 @@ internal sealed class BlockingExecutor : ExecutorService, ILoopWork
     /// <returns>False if the executor is shut down, and has no work left.</returns>
     private bool WaitForWork(ThreadNap nap)
     {
+        if (_sockets is { HasEnded: false } sockets)
+        {
+            sockets.Step();
+            return true;
+        }
+
+        _sockets = null;
         while (true)
         {
             lock (_gate)

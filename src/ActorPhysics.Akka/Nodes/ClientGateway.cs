@@ -24,6 +24,7 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
     private const int ResponseBatchBytes = 32 * 1024;
 
     private readonly Dictionary<Requester, Proxy> _proxies = [];
+    private SharedLoop? _shared;
 
     public TcpEndpoint Endpoint { get; } = new(core.Options, core.Local, core.Ports.Time, core.Logger);
 
@@ -34,17 +35,18 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
     public void Listen(HostPort address, bool hasDirectLink)
     {
-        IPEndPoint bound;
-        if (hasDirectLink && core.Loops is null && BlockingExecutor.TryHost(Endpoint.Loop))
+        _shared = hasDirectLink && core.Loops is null ? BlockingExecutor.TryHost(Endpoint.Loop) : null;
+        Task<IPEndPoint> listening = Endpoint.Loop.InvokeAsync(() => Endpoint.Listen(address, this, core.Metrics));
+        if (_shared is null)
         {
-            bound = Endpoint.Listen(address, this, core.Metrics);
+            Endpoint.Loop.Start();
         }
         else
         {
-            Endpoint.Loop.Start();
-            bound = Endpoint.Loop.InvokeAsync(() => Endpoint.Listen(address, this, core.Metrics)).GetAwaiter().GetResult();
+            _shared.FlushPosted();
         }
 
+        IPEndPoint bound = listening.GetAwaiter().GetResult();
         bool isWildcard = bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any);
         addresses.Announce(new HostPort(isWildcard ? core.Options.OwnNode.Address.Host : address.Host, bound.Port).ToString(), hasDirectLink ? core.Local.Run : default);
     }
@@ -80,6 +82,7 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
     /// <summary>The port is free when this returns.</summary>
     public void Dispose()
     {
+        _shared?.Stop();
         Endpoint.Loop.Stop();
         Task.WaitAny(Endpoint.Loop.Completion);
     }

@@ -84,19 +84,13 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
 
     public void Flush()
     {
-        if (_endpoint.Loop.IsCurrent)
-        {
-            SendOutgoing();
-        }
-        else if (!_outgoing.IsEmpty)
+        if (!_outgoing.IsEmpty)
         {
             _endpoint.Loop.Post(this);
         }
     }
 
-    void ILoopWork.RunOnLoop() => SendOutgoing();
-
-    private void SendOutgoing()
+    void ILoopWork.RunOnLoop()
     {
         while (_outgoing.TryDequeue(out (NodeId Node, Announced Peer, PeerBatch Batch, byte[][] Rented) next))
         {

@@ -34,8 +34,9 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
     private int _handled;
     private readonly HashSet<IDisposable> _owned = [];
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Thread _thread;
-    private bool _isGuest;
+    private readonly Thread _thread;
+    private volatile Thread? _runner;
+    private MonotonicTime _spinUntil;
     private List<ILoopWork> _afterOutput = [];
     private List<ILoopWork> _runningAfterOutput = [];
     private List<IFlushable> _toFlush = [];
@@ -53,25 +54,26 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxPostedPerIteration, 1, nameof(options));
         _options = options;
         _logger = logger;
-        _thread = new Thread(Run) { Name = options.Name, IsBackground = true };
+        _thread = new Thread(RunThread) { Name = options.Name, IsBackground = true };
+        _runner = _thread;
     }
 
     public MonotonicTime Now => _now;
 
-    public bool IsCurrent => Environment.CurrentManagedThreadId == _thread.ManagedThreadId;
+    public bool IsCurrent => Thread.CurrentThread == _runner;
+
+    /// <summary>The thread that may use the loop now. Only a <see cref="SharedLoop"/> changes it.</summary>
+    internal Thread? Runner
+    {
+        get => _runner;
+        set => _runner = value;
+    }
 
     /// <summary>Ends when the loop has: in success after <see cref="Stop"/>, with the fault when the loop itself broke.</summary>
     public Task Completion => _completion.Task;
 
     /// <summary>Starts the thread. Work may be posted before.</summary>
     public void Start() => _thread.Start();
-
-    /// <summary>In place of <see cref="Start"/>. The calling thread must soon call <see cref="Run"/>, and only it may stop the loop.</summary>
-    internal void MoveToThisThread()
-    {
-        _thread = Thread.CurrentThread;
-        _isGuest = true;
-    }
 
     /// <summary>
     /// Ends the loop and waits for its thread, unless called on it. What the loop owns is disposed on the loop. Work that is still posted
@@ -80,13 +82,6 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
     public void Stop()
     {
         _stopping = true;
-        if (_isGuest && IsCurrent && !_ended)
-        {
-            // Its host expects the ports to be free.
-            RunPosted();
-            End(fault: null);
-        }
-
         if (IsCurrent || _ended)
         {
             return;
@@ -158,31 +153,42 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
 
     public void LoopFault(object source, Exception fault) => LoopLog.WorkFaulted(_logger, _options.Name, source.GetType().Name, fault);
 
-    /// <summary>Returns when the loop has ended.</summary>
-    internal void Run()
+    /// <summary>Runs one iteration. A fault of the loop itself ends it.</summary>
+    /// <param name="hasOtherWork">Keeps the loop from sleeping. Whoever makes it true must then call <see cref="WakeIfAsleep"/>.</param>
+    internal void Step(Func<bool>? hasOtherWork)
     {
-        Round.UseOnThisThread();
-        Exception? loopsFault = null;
         try
         {
-            MonotonicTime spinUntil = default;
-            while (!_stopping)
+            if (Iterate(hasOtherWork))
             {
-                if (Iterate(spinUntil))
-                {
-                    spinUntil = _now + _options.Spin;
-                }
+                _spinUntil = _now + _options.Spin;
             }
         }
         catch (Exception fault)
         {
-            loopsFault = fault;
             LoopLog.LoopFaulted(_logger, _options.Name, fault);
+            End(fault);
+        }
+    }
+
+    /// <summary>Runs what was posted and sends its output, without a look at the sockets or the timers.</summary>
+    internal void FlushPosted()
+    {
+        RunPosted();
+        FlushAll();
+    }
+
+    private void RunThread()
+    {
+        Round.UseOnThisThread();
+        while (!_stopping && !_ended)
+        {
+            Step(hasOtherWork: null);
         }
 
         if (!_ended)
         {
-            End(loopsFault);
+            End(fault: null);
         }
 
         Round.End();
@@ -190,23 +196,18 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
 
     /// <summary>One iteration.</summary>
     /// <returns>Whether there was anything to do.</returns>
-    private bool Iterate(MonotonicTime spinUntil)
+    private bool Iterate(Func<bool>? hasOtherWork)
     {
         if (_handled == _ready.Count)
         {
             _ready.Clear();
             _handled = 0;
-            PollSockets(spinUntil);
+            PollSockets(hasOtherWork);
         }
 
         _now = MonotonicClock.Read();
         bool worked = HandleReady();
         worked |= RunPosted();
-        if (_ended)
-        {
-            return false;
-        }
-
         if (_handled == _ready.Count)
         {
             worked |= _timers.FireDue(_now, this) > 0;
@@ -239,9 +240,9 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
         Round.End();
     }
 
-    private void PollSockets(MonotonicTime spinUntil)
+    private void PollSockets(Func<bool>? hasOtherWork)
     {
-        int timeoutMs = SleepTimeMs(spinUntil);
+        int timeoutMs = SleepTimeMs(_spinUntil);
         if (timeoutMs == 0)
         {
             _poller.Poll(0, _ready);
@@ -250,7 +251,7 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
 
         // Whoever posts after this exchange sees it and wakes the loop; whoever posted before is seen by the check that follows.
         Interlocked.Exchange(ref _asleep, 1);
-        bool wanted = _stopping || !_posted.IsEmpty;
+        bool wanted = _stopping || !_posted.IsEmpty || hasOtherWork?.Invoke() == true;
         _poller.Poll(wanted ? 0 : timeoutMs, _ready);
         Volatile.Write(ref _asleep, 0);
     }
@@ -371,7 +372,7 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
         _flushing.Clear();
     }
 
-    private void WakeIfAsleep()
+    internal void WakeIfAsleep()
     {
         // Only the one that finds the loop asleep pays for a system call.
         if (Volatile.Read(ref _asleep) == 0 || Interlocked.Exchange(ref _asleep, 0) == 0)
@@ -390,7 +391,7 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INe
         }
     }
 
-    private void End(Exception? fault)
+    internal void End(Exception? fault)
     {
         FlushAll();
         foreach (IDisposable resource in _owned.ToArray())

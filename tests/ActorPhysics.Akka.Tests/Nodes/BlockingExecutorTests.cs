@@ -17,28 +17,30 @@ public sealed class BlockingExecutorTests : IDisposable
     [Fact]
     public async Task Mailboxes_and_sockets_share_the_thread_and_the_mailboxes_outlive_the_sockets()
     {
-        Assert.True(await RunAsync(_executor, () => BlockingExecutor.TryHost(_sockets)));
-        Thread shared = await _sockets.InvokeAsync(() => Thread.CurrentThread).WaitAsync(Patience);
-        await Parallel.ForAsync(0, 5000, async (_, _) => Assert.Same(shared, await RunAsync(_executor, () => Thread.CurrentThread)));
+        SharedLoop loop = Assert.IsType<SharedLoop>(await RunAsync(_executor, () => BlockingExecutor.TryHost(_sockets)));
+        Thread shared = await RunAsync(_executor, () => Thread.CurrentThread);
+        List<Thread> runners = [];
+        for (int i = 0; i < 2000; i++)
+        {
+            runners.Add(await (await RunAsync(_executor, () => _sockets.InvokeAsync(() => Thread.CurrentThread))).WaitAsync(Patience));
+        }
 
-        Assert.True(await RunAsync(_executor, StopSockets));
-
+        Assert.Contains(shared, runners);
+        Assert.True(await RunAsync(_executor, () => Stop(loop)));
         Assert.Same(shared, await RunAsync(_executor, () => Thread.CurrentThread));
     }
 
     [Fact]
-    public async Task Stopping_a_loop_that_has_not_run_yet_starts_no_mailbox_inside_another()
+    public async Task The_sockets_are_served_while_a_mailbox_blocks_the_thread()
     {
-        bool hasNextRun = false;
-        Task<bool> next = Task.FromResult(false);
+        SharedLoop loop = Assert.IsType<SharedLoop>(await RunAsync(_executor, () => BlockingExecutor.TryHost(_sockets)));
+        using var served = new ManualResetEventSlim();
 
         Assert.True(await RunAsync(_executor, () =>
         {
-            next = RunAsync(_executor, () => hasNextRun = true);
-            return BlockingExecutor.TryHost(_sockets) && StopSockets() && !hasNextRun;
+            _ = _sockets.InvokeAsync(served.Set);
+            return served.Wait(Patience) && Stop(loop);
         }));
-
-        Assert.True(await next);
     }
 
     [Fact]
@@ -46,7 +48,7 @@ public sealed class BlockingExecutorTests : IDisposable
     {
         var pool = new BlockingExecutor("pool", threads: 2, isBackground: true);
 
-        Assert.False(await RunAsync(pool, () => BlockingExecutor.TryHost(_sockets)));
+        Assert.Null(await RunAsync(pool, () => BlockingExecutor.TryHost(_sockets)));
 
         pool.Shutdown();
         _sockets.Dispose();
@@ -59,10 +61,10 @@ public sealed class BlockingExecutorTests : IDisposable
         return result.Task.WaitAsync(Patience);
     }
 
-    /// <summary>Returns whether their loop has ended at once.</summary>
-    private bool StopSockets()
+    /// <summary>Returns whether the loop has ended at once.</summary>
+    private bool Stop(SharedLoop loop)
     {
-        _sockets.Stop();
+        loop.Stop();
         return _sockets.Completion.IsCompletedSuccessfully;
     }
 }
