@@ -2,6 +2,7 @@ using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -44,6 +45,23 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_new_folder_inside_the_former_one_is_refused_and_one_beside_it_is_warned_of()
+    {
+        await DepositAsync($"DataDirectory={Folder}");
+
+        await AssertRefusedAsync($"its data is in {Folder}.", $"DataDirectory={Folder}/node");
+
+        await using WebApplication app = Service([$"DataDirectory={Folder}2"]);
+        ActorSystem system = app.Services.GetRequiredService<ActorSystem>();
+        using Inbox warnings = Inbox.Create(system);
+        system.EventStream.Subscribe(warnings.Receiver, typeof(Warning));
+        await app.StartAsync(CancellationToken.None);
+        object warning = warnings.ReceiveWhere(each => $"{each}".Contains("starts empty", StringComparison.Ordinal), TimeSpan.FromMinutes(1));
+        Assert.Contains($"although {Folder} holds data", $"{warning}", StringComparison.Ordinal);
+        await app.StopAsync(CancellationToken.None);
+    }
+
+    [Fact]
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_database_nearby_stops_only_the_node_whose_data_it_has()
     {
@@ -60,12 +78,13 @@ public sealed class DataDirectoryTests : IDisposable
     {
         await AssertRefusedAsync("does not exist", $"DataDirectory={Folder}/node");
         await File.WriteAllTextAsync(Folder, "");
-        await AssertRefusedAsync("cannot be used", $"DataDirectory={Folder}");
+        await AssertRefusedAsync("is a file", $"DataDirectory={Folder}");
     }
 
     [Theory]
     [InlineData("must be the path", "DataDirectory=")]
     [InlineData("must be the path", "DataDirectory=Data Source=node.db")]
+    [InlineData("must be the path", "DataDirectory=~/data")]
     [InlineData("and ConnectionString", "DataDirectory=a", "ConnectionString=Data Source=b.db")]
     [InlineData("and WalDirectory", "DataDirectory=a", "WalDirectory=b")]
     public async Task A_mistake_is_found_before_the_start(string error, params string[] settings)

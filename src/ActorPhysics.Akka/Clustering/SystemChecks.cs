@@ -101,7 +101,8 @@ internal static class SystemChecks
         string? weakness = !config.GetBoolean($"{Tcp}.enable-ssl") ? "in plain text" : checksPeers ? null : "without checking certificates";
         return weakness is null || new HostPort(host, 0).IsLoopback
             ? null
-            : $"Akka.Remote listens on {host} {weakness}: whoever reaches the port can read and change all data, and vote as a node. Use mutual TLS (docs/akka.md)";
+            : $"Akka.Remote listens on {host} {weakness}: whoever reaches the port can read and change all data, and vote as a node. "
+                + "Use mutual TLS (docs/operations/security.md)";
     }
 
     private static string? DowningRisk(Config config, ClusterSettings cluster, PhysicsSettings settings)

@@ -4,6 +4,7 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Storage;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Microsoft.Data.Sqlite;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
@@ -46,6 +47,11 @@ internal static class DataDirectory
     {
         if (system.Settings.Setup.Get<HostedNode>() is not { HasValue: true, Value.Options.DataDirectory: { } path })
         {
+            if (settings.Journal == WalSettings.Plugin && WalSettings.FolderOf(system.Settings.Config) is var log && !DataFolder.Exists(log))
+            {
+                WarnOfDataIn([Environment.CurrentDirectory], log, system, settings);
+            }
+
             return;
         }
 
@@ -56,6 +62,11 @@ internal static class DataDirectory
         }
 
         string parent = Path.GetDirectoryName(folder) ?? folder;
+        if (Array.Find([folder, parent], File.Exists) is { } file)
+        {
+            throw new PhysicsConfigurationException($"DataDirectory: {file} is a file. Name a folder.");
+        }
+
         if (!Directory.Exists(parent))
         {
             throw new PhysicsConfigurationException($"DataDirectory: the folder {parent} does not exist. Create it, or mount its volume.");
@@ -70,13 +81,40 @@ internal static class DataDirectory
         {
             throw new PhysicsConfigurationException($"DataDirectory: {folder} cannot be used: {fault.Message}");
         }
+
+        WarnOfDataIn([parent, Environment.CurrentDirectory], folder, system, settings);
     }
+
+    /// <summary>This is no refusal, because the folders of other services and of tests have the same default cluster id.</summary>
+    private static void WarnOfDataIn(string[] places, string folder, ActorSystem system, PhysicsSettings settings)
+    {
+        try
+        {
+            if (LogsAmong(places.Distinct().SelectMany(place => Find(place, "*")), settings) is { } found)
+            {
+                system.Log.Warning(
+                    "This node starts empty in {0}, although {1} holds data under its cluster and node id. If that is its data, stop it and set "
+                    + "DataDirectory to that folder",
+                    folder, found);
+            }
+        }
+        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
+        {
+            // The folders of others may be closed to us, or vanish meanwhile.
+        }
+    }
+
+    /// <summary>Names those that have this node's log; null if none has.</summary>
+    private static string? LogsAmong(IEnumerable<string> folders, PhysicsSettings settings) =>
+        folders.Distinct().Where(each => DataFolder.IsOf(each, settings.Cluster, settings.Node)).ToArray() is [_, ..] logs
+            ? string.Join(" or ", logs.Order(StringComparer.Ordinal))
+            : null;
 
     /// <summary>Looks for what a connection string, or the default, has left. Data of another cluster is no obstacle, as after a restore.</summary>
     private static void RefuseDataNearby(string folder, string[] places, Config config, PhysicsSettings settings)
     {
         IEnumerable<string> logs = places.SelectMany(place => Find(place, place == folder ? "*" : "*-log"));
-        if (logs.FirstOrDefault(log => DataFolder.IsOf(log, settings.Cluster, settings.Node)) is { } found)
+        if (LogsAmong(logs.Concat(places), settings) is { } found)
         {
             throw Refusal(found, "Set DataDirectory to that folder");
         }
@@ -113,7 +151,7 @@ internal static class DataDirectory
     private static string FullPathOf(string path)
     {
         bool isConnectionString = path.StartsWith("Data Source=", StringComparison.OrdinalIgnoreCase);
-        if (string.IsNullOrWhiteSpace(path) || isConnectionString || path.AsSpan().ContainsAny(Path.GetInvalidPathChars()))
+        if (string.IsNullOrWhiteSpace(path) || isConnectionString || path[0] == '~' || path.AsSpan().ContainsAny(Path.GetInvalidPathChars()))
         {
             throw new PhysicsConfigurationException($"DataDirectory must be the path of a folder, such as /data/node, and is '{path}'.");
         }

@@ -149,7 +149,7 @@ internal static class BackupCommands
         if (settings is not null)
         {
             Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");
-            Console.WriteLine("Under Akka.Hosting, set the option RestoreFrom to the folder, and start nodes 1, 2, ... on empty databases.");
+            Console.WriteLine("In a service, set the option RestoreFrom to the folder, and start nodes 1, 2, ... on new folders or databases.");
             Console.WriteLine(isHeld
                 ? "It starts with timers, calls and effects paused. "
                     + "Check them with 'actorphysics outbox', then run 'actorphysics outbox resume --all'."

@@ -211,6 +211,11 @@ public sealed class DataFolder : IDisposable
         if (owningCluster != cluster || owner != node.Value)
         {
             string remedy = owningCluster != cluster && Backup.RestoreFolder.GenerationOf(cluster) is not null ? " A restore needs empty storage and overwrites nothing." : "";
+            if (Backup.RestoreFolder.GenerationOf(owningCluster) is not null && Backup.RestoreFolder.GenerationOf(cluster) is null)
+            {
+                remedy = $" After a restore, set ClusterId (cluster.id) to '{owningCluster}'.";
+            }
+
             throw new StorageException(
                 StorageFaultKind.Foreign,
                 $"The data folder '{path}' belongs to node {new NodeId(owner)} of cluster '{owningCluster}', not to node {node} of cluster '{cluster}'.{remedy}");
