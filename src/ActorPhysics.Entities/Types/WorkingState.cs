@@ -57,7 +57,7 @@ internal sealed class WorkingState
 
             if (_type.Graph.TryWriteChecked(kept, state) is { Length: <= EntityRequests.MaxValueBytes } json)
             {
-                return json == Json() ? null : new StoredState(_type.WithStamp(json), kept);
+                return json.Span.SequenceEqual(StateStamp.Remove(Before.Bytes.Span)) ? null : new StoredState(_type.WithStamp(json), kept);
             }
         }
 

@@ -43,7 +43,10 @@ public static class StateStamp
             bits[i] = (byte)((stamp[i / 8] & (0x80 >> (i % 8))) == 0 ? ' ' : '\t');
         }
 
-        return [.. isMigrated ? "\n"u8 : [], .. WithoutTrailer(state), Delimiter, .. bits, Delimiter, .. trailer.ToBytes()];
+        // With more than three parts, the compiler would collect the state in a list that grows.
+        ReadOnlySpan<byte> head = isMigrated ? "\n"u8 : [];
+        byte[] tail = [Delimiter, .. bits, Delimiter, .. trailer.ToBytes()];
+        return [.. head, .. WithoutTrailer(state), .. tail];
     }
 
     /// <summary>Undoes <see cref="Add"/>.</summary>
