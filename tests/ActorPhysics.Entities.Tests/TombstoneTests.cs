@@ -57,18 +57,21 @@ public sealed class TombstoneTests
         Assert.InRange(TimeSpan.FromMilliseconds(_shard.Now - TestShard.Start).TotalHours, 24, 37);
     }
 
-    [Fact]
-    public void No_call_is_attempted_between_the_steps_of_an_erasure_that_cancels_it()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_call_is_attempted_between_the_steps_of_an_erasure_that_cancels_it(bool isErasedAgain)
     {
         var call = new Send { Destination = "cards", Message = new Message { Name = "Pay" } };
         _shard.Commit(Person, new Outcome { Sends = { Enumerable.Repeat(call, 1000) } });
 
         _shard.Commit(Person, new Outcome { Deleted = true, Erases = true, CancelsCalls = true });
+        if (isErasedAgain)
+        {
+            // A plain erasure does not take the cancellation back.
+            Erase();
+        }
 
-        Assert.Empty(_shard.Plan());
-
-        // A plain erasure does not take the cancellation back.
-        Erase();
         Assert.Empty(_shard.Plan());
     }
 
