@@ -4,6 +4,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using static ActorPhysics.Hosts.Tests.HostCluster;
@@ -38,7 +39,7 @@ public sealed class WrongClockTests
         await using HostCluster cluster = new(Host.Standalone, nodes: 1) { Machines = (_, machines) => machines.AddEntity<Wallet>("wallet") };
         await cluster.StartAsync();
         _clocks[0].Error = -Year;
-        var options = new ClientOptions { Nodes = [cluster.AddressOf(1)], Clock = _clocks[0] };
+        var options = new ClientOptions { Nodes = [cluster.AddressOf(1)], Clock = _clocks[0], ConnectTimeout = SteadyLeader.ConnectTimeout };
         await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options);
         EntityClient entities = new EntityClient(client, machines => machines.AddEntity<Wallet>("wallet")).WithTimeout(TimeSpan.FromMinutes(2));
         await cluster.UntilEntitiesAreCurrentAsync();
