@@ -11,7 +11,7 @@ namespace ActorPhysics.Akka.Messages;
 /// </summary>
 internal readonly struct PeerBatchCodec : IProtoEncoder<PeerBatch>, IProtoEncoder<PeerCall>, IProtoEncoder<ResponseBatch>
 {
-    // Says of so many responses that they have no certificate.
+    // The packed field proof_of has one zero for each response without a certificate.
     private static readonly byte[] NoProofs = new byte[4096];
 
     public static void Encode<TSink>(ref TSink sink, in PeerBatch message)
@@ -95,6 +95,7 @@ internal readonly struct PeerBatchCodec : IProtoEncoder<PeerBatch>, IProtoEncode
         var responses = ImmutableArray.CreateBuilder<NodeResponse>(reader.Count(Protos.ResponseBatch.ResponsesFieldNumber));
         bool isPlain = reader.Count(Protos.ResponseBatch.ProofsFieldNumber) == 0;
         bool takesBatches = false;
+        int withoutProof = 0;
         while (isPlain && reader.Next(out int field))
         {
             switch (field)
@@ -105,13 +106,18 @@ internal readonly struct PeerBatchCodec : IProtoEncoder<PeerBatch>, IProtoEncode
                 case Protos.ResponseBatch.TakesBatchesFieldNumber:
                     takesBatches = reader.Bool();
                     break;
+                case Protos.ResponseBatch.ProofOfFieldNumber:
+                    ReadOnlySpan<byte> places = reader.Bytes();
+                    isPlain = !places.ContainsAnyExcept((byte)0);
+                    withoutProof += places.Length;
+                    break;
                 default:
-                    isPlain = field == Protos.ResponseBatch.ProofOfFieldNumber && !reader.Bytes().ContainsAnyExcept((byte)0);
+                    isPlain = false;
                     break;
             }
         }
 
-        return isPlain && takesBatches && !reader.Failed
+        return isPlain && takesBatches && withoutProof == responses.Count && !reader.Failed
             ? new ResponseBatch(responses.DrainToImmutable())
             : PhysicsSerializer.ResponsesOf(Protos.ResponseBatch.Parser.ParseFrom(encoded.Span));
     }

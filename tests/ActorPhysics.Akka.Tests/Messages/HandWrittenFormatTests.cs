@@ -62,6 +62,15 @@ public sealed class HandWrittenFormatTests
         }
     }
 
+    [Fact]
+    public void Responses_that_do_not_all_say_whether_they_have_a_certificate_are_refused()
+    {
+        var call = new Protos.PeerCall { Responses = SomeResponses(3, hasProof: false, takesBatches: true) };
+        call.Responses.ProofOf.RemoveAt(0);
+
+        Assert.Throws<SerializationException>(() => PeerBatchCodec.ReadCall(call.ToByteArray()));
+    }
+
     private Protos.ResponseBatch SomeResponses(int count, bool hasProof, bool takesBatches) => new()
     {
         Responses = { Enumerable.Range(0, count).Select(_ => SomeBytes()) },
