@@ -31,6 +31,8 @@ public sealed class PutBackTests
             }
         }
 
+        // Taking a unique value is a transaction, which may end in its shard only after the reply. A read waits for that, and an export does not.
+        await Task.WhenAll(ids.Select(town.NameOfAsync));
         string file = await town.ExportAsync();
         string[] damaged = ids[4..];
         await DamageAsync(town, damaged, random);
@@ -81,6 +83,7 @@ public sealed class PutBackTests
         await using Town town = await Town.StartAsync(Host.Standalone);
         await Task.WhenAll("abcd".Select(id => town.KeepAsync($"{id}", Place.Email, $"{id}")));
         await town.KeepAsync("a", Place.ManyItems, "line");
+        await Task.WhenAll("abcd".Select(id => town.NameOfAsync($"{id}")));
         string file = await town.ExportAsync();
         foreach (string change in (string[])["a=", "outsider=a", "b=", "a=b", "c=", "d=c", "c=d"])
         {

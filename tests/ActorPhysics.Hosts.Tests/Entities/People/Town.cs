@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 
 namespace ActorPhysics.Hosts.Tests.Entities.People;
@@ -70,19 +69,11 @@ internal sealed class Town : IAsyncDisposable
     /// <summary>Takes a backup, and returns the path of its export.</summary>
     public async Task<string> ExportAsync(string prefix = "")
     {
-        string file = Path.Combine(Cluster.Folder, $"{Guid.NewGuid()}.jsonl");
-        await HostCluster.UntilAsync(async () =>
-        {
-            string backup = Path.Combine(Cluster.Folder, $"{Guid.NewGuid()}");
-            await Cluster.SucceedsAsync("backup", backup);
-            CliResult export = await Cluster.RunAsync("entities", "export", "person", "--prefix", prefix, "--backup", backup);
-            Assert.True(export.ExitCode == 0, $"{export}");
-            await File.WriteAllTextAsync(file, export.Output);
-
-            // A call that takes a unique value is a transaction, which ends in its shards only after the reply.
-            return !export.Errors.Contains("was changing it", StringComparison.Ordinal);
-        });
-        return file;
+        string backup = Path.Combine(Cluster.Folder, $"{Guid.NewGuid()}");
+        await Cluster.SucceedsAsync("backup", backup);
+        string lines = await Cluster.SucceedsAsync("entities", "export", "person", "--prefix", prefix, "--backup", backup);
+        await File.WriteAllTextAsync(backup + ".jsonl", lines);
+        return backup + ".jsonl";
     }
 
     public ValueTask DisposeAsync() => Cluster.DisposeAsync();
