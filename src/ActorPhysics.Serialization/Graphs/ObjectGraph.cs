@@ -134,7 +134,7 @@ internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
         writer.WriteEndObject();
     }
 
-    /// <summary>Unlike <see cref="Clone"/>, it makes no call into the runtime.</summary>
+    /// <summary>As <see cref="Clone"/>, by code that is compiled for this class. It runs for every object in every call.</summary>
     private T CopyFields(T kept)
     {
         var copy = (T)RuntimeHelpers.GetUninitializedObject(typeof(T));
