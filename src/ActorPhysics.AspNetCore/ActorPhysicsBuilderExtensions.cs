@@ -6,7 +6,6 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -66,7 +65,7 @@ public static class ActorPhysicsBuilderExtensions
             beforeNode?.Invoke(akka, services);
             var options = new ActorPhysicsOptions();
             configure(options);
-            Override(options, builder.Configuration.GetSection("Physics"));
+            OptionBinder.Override(options, builder.Configuration.GetSection("Physics"));
             AddDefaults(options, akka.Configuration.GetOrElse(Config.Empty));
             akka.WithActorPhysics(options);
             afterNode?.Invoke(akka, services);
@@ -80,22 +79,6 @@ public static class ActorPhysicsBuilderExtensions
     /// </summary>
     private static void AddDefaultClock(HostBuilderContext context, object container) =>
         (container as IServiceCollection)?.Insert(0, ServiceDescriptor.Singleton(TimeProvider.System));
-
-    private static void Override(ActorPhysicsOptions options, IConfigurationSection settings)
-    {
-        // The binder would append to these lists.
-        if (settings.GetSection("Nodes").Exists())
-        {
-            options.Nodes = [];
-        }
-
-        if (options.Tls is not null && settings.GetSection("Tls:Admins").Exists())
-        {
-            options.Tls.Admins = [];
-        }
-
-        settings.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
-    }
 
     /// <summary>An option would override the application's HOCON, so a default is set only where that is silent.</summary>
     private static void AddDefaults(ActorPhysicsOptions options, Config hocon)
