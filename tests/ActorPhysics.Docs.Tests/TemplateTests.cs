@@ -4,9 +4,11 @@ using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
+using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Emit;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Docs.Tests;
@@ -66,10 +68,11 @@ public sealed class TemplateTests
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" });
         builder.Logging.ClearProviders();
+        builder.Services.AddAkka("bank", _ => { }).AddHealthChecks();
         Type problems = Service.Value.GetType("Problems", throwOnError: true)!;
         problems.GetMethod("AddProblems")!.Invoke(null, [builder.Services]);
         await using WebApplication app = builder.Build();
-        problems.GetMethod("UseProblems")!.Invoke(null, [app]);
+        app.UseActorPhysics();
         app.MapPost("/fail/{outcome}/{mayHave}", void (ResponseOutcome outcome, bool mayHave) => throw new OperationException(new OperationReply(outcome, mayHave) { Detail = Secret }));
         app.MapPost("/throw", void () => throw new InvalidOperationException(Secret));
         app.MapPost("/body", (Dictionary<string, int> body) => body.Count);

@@ -24,6 +24,9 @@ create_template() { # name, options of the template
   rm -rf "$builds/hive" "$builds/$1"/*.cs "$builds/$1/deploy"
   dotnet new install "$repository/src/ActorPhysics.Templates/content" "${hive[@]}" > /dev/null
   dotnet new actorphysics --name Service --output "$builds/$1" --checkout "$repository" --force --no-update-check "${@:2}" "${hive[@]}" > /dev/null
+  replace "$builds/$1/Program.cs" 'AddActorPhysics("bank", physics' 'AddActorPhysics("bank", beforeNode: (akka, _) =>
+    akka.AddHocon(builder.Configuration["Hocon"] ?? "", HoconAddMode.Prepend), configure: physics'
+  echo 'global using Akka.Hosting;' > "$builds/$1/Usings.cs"
 }
 # As the template's Dockerfile says.
 publish_template() { dotnet publish "$builds/$1" --os linux --self-contained -o "$builds/$1/deploy/app" -p:RunAnalyzers=false -v quiet >&2; }
@@ -31,9 +34,6 @@ publish_template() { dotnet publish "$builds/$1" --os linux --self-contained -o 
 build_orders() { # name, options of the template
   create_template "$@"
   cp "$sources"/TemplateOrders/*.cs "$builds/$1"
-  replace "$builds/$1/Program.cs" 'AddActorPhysics("bank", physics' 'AddActorPhysics("bank", beforeNode: (akka, _) =>
-    akka.AddHocon(builder.Configuration["Hocon"] ?? "", HoconAddMode.Prepend), configure: physics'
-  echo 'global using Akka.Hosting;' > "$builds/$1/Usings.cs"
   replace "$builds/$1/Program.cs" 'AddEntity<Account>("account")' 'AddEntity<Account>("account").AddEntity<Order>("order")'
   replace "$builds/$1/Program.cs" 'app.MapPost("/deposits"' 'Order.Map(app); app.MapPost("/deposits"'
   publish_template "$1"
@@ -43,7 +43,6 @@ build_entity-sqlite() { build_orders entity-sqlite --store sqlite; }
 build_machine() {
   create_template machine --machine
   cp "$sources"/TemplateBank/*.cs "$builds/machine"
-  replace "$builds/machine/Program.cs" '.WithActorPhysics(' '.AddHocon(builder.Configuration["Hocon"] ?? "", HoconAddMode.Prepend).WithActorPhysics('
   replace "$builds/machine/Program.cs" 'AddGroup<Bank>("bank")' 'AddSpace<Bank>("bank", shards: 4)'
   replace "$builds/machine/Program.cs" 'app.MapPost("/deposits"' 'Transfers.Map(app); app.MapPost("/deposits"'
   publish_template machine

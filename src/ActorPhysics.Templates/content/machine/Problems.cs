@@ -5,22 +5,21 @@ using Akka.Actor;
 /// <summary>Answers every failure with a status code and ProblemDetails, in every environment. Messages and stack traces go to the log only.</summary>
 public static class Problems
 {
-    public static void AddProblems(this IServiceCollection services) => services.AddProblemDetails(options => options.CustomizeProblemDetails = context =>
+    public static void AddProblems(this IServiceCollection services) => services
+        .AddExceptionHandler(options => options.StatusCodeSelector = StatusOf)
+        .AddProblemDetails(options => options.CustomizeProblemDetails = AddOutcome);
+
+    private static void AddOutcome(ProblemDetailsContext context)
     {
         if (context.Exception is OperationException or AskTimeoutException or ObjectDisposedException)
         {
             // A caller that repeats a command which may have taken effect can apply it twice.
             context.ProblemDetails.Extensions["mayHaveTakenEffect"] = context.Exception is not OperationException { MayHaveTakenEffect: false };
         }
-    });
-
-    public static void UseProblems(this IApplicationBuilder app) => app
-        .UseExceptionHandler(new ExceptionHandlerOptions { StatusCodeSelector = StatusOf })
-        .UseStatusCodePages();
+    }
 
     private static int StatusOf(Exception exception) => exception switch
     {
-        BadHttpRequestException bad => bad.StatusCode,
         OperationException failure => failure.Reply.Outcome switch
         {
             ResponseOutcome.TimedOut or ResponseOutcome.Unknown => StatusCodes.Status504GatewayTimeout,
