@@ -19,6 +19,7 @@ internal sealed class HandlerThreads : ISleeper
     private readonly ManualResetEventSlim _isMonitoring = new();
     private readonly ThreadLimit _limit = new(Environment.ProcessorCount, ThreadLimit.CountRunnableThreads);
     private readonly HashSet<Worker> _workers = [];
+    private readonly Func<string, ThreadStart, bool> _tryStartThread;
     private long _ended;
     private long _tick;
     private long _lastQueuedAt;
@@ -31,9 +32,13 @@ internal sealed class HandlerThreads : ISleeper
     // Of the awake threads, those whose work began in this tick or the last one, and those that have been at theirs for longer.
     private (int Current, int Last, int Blocked) _busy;
 
-    private HandlerThreads() => new Thread(RunMonitor) { IsBackground = true, Name = "entity monitor" }.UnsafeStart();
+    public HandlerThreads(Func<string, ThreadStart, bool> tryStartThread)
+    {
+        _tryStartThread = tryStartThread;
+        new Thread(RunMonitor) { IsBackground = true, Name = "entity monitor" }.UnsafeStart();
+    }
 
-    public static HandlerThreads Shared { get; } = new();
+    public static HandlerThreads Shared { get; } = new(ExtraThread.TryStart);
 
     /// <param name="isDelivery">Whether it only handles timers and messages.</param>
     public void Run(Action work, bool isDelivery = false)
@@ -67,9 +72,10 @@ internal sealed class HandlerThreads : ISleeper
                 _permits++;
                 Monitor.Pulse(_queue);
             }
-            else
+            else if (!_tryStartThread("entity handlers", RunWorker))
             {
-                new Thread(RunWorker) { IsBackground = true, Name = "entity handlers" }.UnsafeStart();
+                // The monitor tries again while work waits.
+                return;
             }
         }
     }

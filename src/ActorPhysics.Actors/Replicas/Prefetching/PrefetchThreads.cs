@@ -1,4 +1,6 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas.Paging;
+using ActorPhysics.Actors.Runtime;
 
 namespace ActorPhysics.Actors.Replicas.Prefetching;
 
@@ -6,7 +8,7 @@ namespace ActorPhysics.Actors.Replicas.Prefetching;
 /// The process's threads that wait for the disk, which start as they are needed. Jobs run side by side. The .NET pool would take seconds to
 /// replace so many blocked threads, and the application's requests would wait meanwhile.
 /// </summary>
-internal sealed class PrefetchThreads : IBackgroundWorker
+internal sealed class PrefetchThreads(Func<string, ThreadStart, bool> tryStartThread) : IBackgroundWorker
 {
     public const int Count = 16;
 
@@ -15,7 +17,7 @@ internal sealed class PrefetchThreads : IBackgroundWorker
     private int _started;
     private int _idle;
 
-    public static PrefetchThreads Shared { get; } = new();
+    public static PrefetchThreads Shared { get; } = new(ExtraThread.TryStart);
 
     /// <summary>Whether the caller runs on one of these threads.</summary>
     [field: ThreadStatic]
@@ -25,13 +27,19 @@ internal sealed class PrefetchThreads : IBackgroundWorker
     {
         lock (_jobs)
         {
-            _jobs.Enqueue((job, home));
-            Monitor.Pulse(_jobs);
-            if (_jobs.Count > _idle && _started < Count)
+            if (_jobs.Count >= _idle && _started < Count && tryStartThread("prefetch", Work))
             {
                 _started++;
-                new Thread(Work) { IsBackground = true, Name = "prefetch" }.UnsafeStart();
             }
+
+            if (_started == 0)
+            {
+                new PooledWorker().Start(job, home);
+                return;
+            }
+
+            _jobs.Enqueue((job, home));
+            Monitor.Pulse(_jobs);
         }
     }
 
