@@ -2,7 +2,7 @@ using ActorPhysics.Entities;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
-/// <summary>Holds the sizes that docs/operations/entities.md gives for planning. Ids and keys are GUIDs, and messages are empty.</summary>
+/// <summary>Holds the sizes that docs/limits.md gives for planning. Ids and keys are GUIDs, and messages are empty.</summary>
 public sealed class StoredSizeTests : IAsyncLifetime
 {
     private const int Count = 200;
