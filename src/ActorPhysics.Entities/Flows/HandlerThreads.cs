@@ -17,7 +17,7 @@ internal sealed class HandlerThreads : ISleeper
 
     private readonly HandlerQueue _queue = new();
     private readonly ManualResetEventSlim _isMonitoring = new();
-    private readonly ThreadLimit _limit = new(Environment.ProcessorCount, ThreadLimit.CountRunnableThreads);
+    private readonly ThreadLimit _limit = new(Environment.ProcessorCount, ThreadLimit.CountRunnableThreads, SystemThreadLimit.Read());
     private readonly HashSet<Worker> _workers = [];
     private readonly Func<string, ThreadStart, bool> _tryStartThread;
     private long _ended;
@@ -39,6 +39,8 @@ internal sealed class HandlerThreads : ISleeper
     }
 
     public static HandlerThreads Shared { get; } = new(ExtraThread.TryStart);
+
+    private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
 
     /// <param name="isDelivery">Whether it only handles timers and messages.</param>
     public void Run(Action work, bool isDelivery = false)
@@ -75,6 +77,7 @@ internal sealed class HandlerThreads : ISleeper
             else if (!_tryStartThread("entity handlers", RunWorker))
             {
                 // The monitor tries again while work waits.
+                _limit.NoteRefusal(Now, _awake);
                 return;
             }
         }
@@ -93,7 +96,8 @@ internal sealed class HandlerThreads : ISleeper
                 if (_queue.OldestTick < _tick - 1)
                 {
                     // Doubling passes a thousand blocked handlers in twenty ticks.
-                    WakeUpTo(Math.Min(_awake + _queue.Count, Environment.ProcessorCount + (2 * _busy.Blocked)));
+                    int handlers = _busy.Last + _busy.Blocked + _queue.Count;
+                    WakeUpTo(Math.Min(handlers, Environment.ProcessorCount + (2 * _busy.Blocked)));
                 }
                 else if (_queue.Count == 0 && _tick > _lastQueuedAt + QuietTicksUntilPause)
                 {
@@ -120,7 +124,7 @@ internal sealed class HandlerThreads : ISleeper
             (waiting, ended) = (_workers.Count(worker => worker.IsWaitingInHandler), _ended);
         }
 
-        _limit.Press(TimeSpan.FromMilliseconds(Environment.TickCount64), waiting, ended);
+        _limit.Press(Now, waiting, ended);
     }
 
     private void RunWorker()
@@ -151,6 +155,12 @@ internal sealed class HandlerThreads : ISleeper
             {
                 (ticks == 0 ? ref _busy.Current : ref ticks == 1 ? ref _busy.Last : ref _busy.Blocked)--;
                 _ended++;
+            }
+
+            if (_awake + _idle - _permits > _limit.Ceiling)
+            {
+                _awake--;
+                return null;
             }
 
             while (_queue.Count == 0)

@@ -22,6 +22,37 @@ public sealed class RefusedThreadTests
         Assert.Equal("entity handlers", await ranOn.Task.WaitAsync(Patience));
     }
 
+    [Fact]
+    public async Task After_a_refusal_half_of_the_threads_end_although_work_waits()
+    {
+        const int Granted = 20;
+        int started = 0;
+        int ended = 0;
+        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var testEnded = new TaskCompletionSource();
+        var threads = new HandlerThreads(TryStart);
+
+        foreach (Task awaited in Enumerable.Repeat(refused.Task, Granted).Concat(Enumerable.Repeat(testEnded.Task, Granted)))
+        {
+            threads.Run(awaited.Wait);
+        }
+
+        await HostCluster.UntilAsync(() => Task.FromResult(Volatile.Read(ref ended) >= Granted / 2));
+        Assert.Equal(Granted / 2, ended);
+        testEnded.SetResult();
+
+        bool TryStart(string name, ThreadStart work)
+        {
+            if (++started > Granted)
+            {
+                refused.TrySetResult();
+                return false;
+            }
+
+            return ExtraThread.TryStart(name, work + (() => Interlocked.Increment(ref ended)));
+        }
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

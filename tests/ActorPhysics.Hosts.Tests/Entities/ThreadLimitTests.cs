@@ -32,6 +32,25 @@ public sealed class ThreadLimitTests
     }
 
     [Fact]
+    public void Handlers_get_half_of_the_threads_that_the_system_grants()
+    {
+        var limit = new ThreadLimit(processors: 2, () => 1, systemLimit: 120);
+
+        limit.Press(TimeSpan.Zero, waiting: 300, ended: 0);
+
+        Assert.Equal(60, limit.Value);
+    }
+
+    [Fact]
+    public void A_refusal_halves_the_threads_for_ten_minutes()
+    {
+        _limit.NoteRefusal(TimeSpan.Zero, threads: 90);
+
+        Assert.Equal(45, PressFor(milliseconds: 599_000, runnable: 9, doWait: true));
+        Assert.Equal(2048, PressFor(milliseconds: 601_000, runnable: 9, doWait: true));
+    }
+
+    [Fact]
     public void The_system_counts_the_thread_that_asks_as_runnable() => Assert.InRange(ThreadLimit.CountRunnableThreads(), 1, int.MaxValue);
 
     private int PressFor(int milliseconds, int? runnable, bool doEnd = false, bool doWait = false)
