@@ -73,6 +73,6 @@ public sealed class RecoveredSurvivorTests
     private static Task RecoverAsync(HostCluster cluster) => UntilAsync(async () =>
     {
         await cluster.RunAsync("recover", "--all", "--accept-loss");
-        return LocalReplica.AllOf(await cluster.StatusAsync(3)).All(own => own.KnowsLeader && own.Group.Configuration?.Members.Length == 1);
+        return GroupView.AllOf([await cluster.StatusAsync(3)]) is [{ Leader.Group.Configuration.Members.Length: 1 }];
     });
 }
