@@ -131,6 +131,8 @@ base_mib() { # its place
   local name=$(ls "$data/archive/bases" | sed -n "$1p")
   du -smc "$data/archive/parts/${name%-*}"-* | tail -n 1 | cut -f 1
 }
+# A line from a backup also has its time, collections and timers.
+last_order() { cli entities get order 50-$orders --json "$@" | jq 'del(.asOf, .collections, .timers)'; }
 step_bases() {
   settings=(Physics__Archive="$data/archive")
   start_all
@@ -141,8 +143,8 @@ step_bases() {
   await_bases 2
   figure "first base; second after 1% has changed" "$(base_mib 1) MiB; $(base_mib 2) MiB"
   local began=$(date +%s.%N)
-  cli entities get order 50-$orders --json --backup "$data/archive" > "$data/archived.json" 2> /dev/null
-  cli entities get order 50-$orders --json | diff - "$data/archived.json"
+  last_order --backup "$data/archive" > "$data/archived.json" 2> /dev/null
+  last_order | diff - "$data/archived.json"
   figure "one order from the archive" "$(seconds_since "$began") s"
 
   load "warm-up" 64 $orders sleep "$WARMUP" >&2
