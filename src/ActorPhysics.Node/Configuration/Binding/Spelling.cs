@@ -1,17 +1,22 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Hosting.Configuration.Binding;
 
 /// <summary>Finds the word that a misspelt one was probably meant to be.</summary>
-internal static class Spelling
+[Experimental("APINTERNAL")]
+public static class Spelling
 {
     private const int MaxWordLength = 64;
 
     /// <summary>The tail of an error message that names the nearest candidate; empty when none is near.</summary>
-    public static string Hint(string word, IEnumerable<string> candidates) =>
+    internal static string Hint(string word, IEnumerable<string> candidates) =>
         Nearest(word, candidates) is { } nearest ? $"; did you mean `{nearest}`?" : "";
 
     /// <summary>The candidate with the fewest typing errors; null when even that needs more than a third of the word retyped.</summary>
     public static string? Nearest(string word, IEnumerable<string> candidates)
     {
+        ArgumentNullException.ThrowIfNull(word);
+        ArgumentNullException.ThrowIfNull(candidates);
         if (word.Length > MaxWordLength)
         {
             return null;
