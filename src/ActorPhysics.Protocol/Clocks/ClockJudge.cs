@@ -20,6 +20,9 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
 
     private static readonly TimeSpan MeasurementLife = TimeSpan.FromSeconds(3);
 
+    // A link that drops for a moment must not clear a clock that its peer has contradicted, however short the patience with jumps is.
+    private static readonly TimeSpan ContradictionLife = TimeSpan.FromMinutes(1);
+
     private readonly SortedDictionary<NodeId, Reading> _peers = [];
     private long? _usedMs;
     private long _ownMs;
@@ -28,7 +31,7 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
 
     // Whether a majority of several clocks once agreed on the offset in use.
     private bool _wasAgreed;
-    private MonotonicTime? _jumpedAt;
+    private MonotonicTime? _distrustedUntil;
 
     /// <summary>As of the last call of <see cref="Read"/>.</summary>
     public ClockStanding Standing { get; private set; }
@@ -149,7 +152,7 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
             return;
         }
 
-        _jumpedAt = null;
+        _distrustedUntil = null;
         long[] offsets = [.. _peers.Values.Select(each => each.OffsetMs).Append(_ownMs).Order()];
         long median = MedianOf(offsets);
         if (Agree(offsets))
@@ -171,8 +174,9 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
     {
         if (_usedMs is { } before && !IsNear(_ownMs, before))
         {
-            _jumpedAt ??= now;
-            if (now - _jumpedAt.Value < jumpPatience)
+            bool wasContradicted = Standing is ClockStanding.Disputed or ClockStanding.Outvoted;
+            _distrustedUntil ??= now + (wasContradicted ? ContradictionLife : jumpPatience);
+            if (now < _distrustedUntil.Value)
             {
                 Follow(before);
                 Standing = ClockStanding.Jumped;
@@ -182,7 +186,7 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
             _wasAgreed = false;
         }
 
-        _jumpedAt = null;
+        _distrustedUntil = null;
         Follow(_ownMs);
         Standing = ClockStanding.Right;
     }

@@ -126,6 +126,22 @@ public sealed class ClockJudgeTests
     }
 
     [Fact]
+    public void A_contradiction_outlasts_its_link_by_a_minute_even_where_jumps_are_believed_at_once()
+    {
+        var judge = new ClockJudge(jumpPatience: TimeSpan.Zero);
+        judge.Measure(new NodeId(2), Clock(0), Now, Now);
+        Assert.Equal(Clock(0), judge.Read(Now, Clock(Day)));
+
+        judge.KeepOnly(_ => false);
+
+        Assert.Equal(Clock(0), judge.Read(Now, Clock(Day)));
+        _elapsedMs += 59_000;
+        Assert.Equal(Clock(0), judge.Read(Now, Clock(Day)));
+        _elapsedMs += 1000;
+        Assert.Equal(Clock(Day), judge.Read(Now, Clock(Day)));
+    }
+
+    [Fact]
     public void A_peer_that_is_gone_has_no_vote()
     {
         Hear(0, 0, 0, Day);
