@@ -7,7 +7,7 @@ internal static class SystemThreadLimit
 {
     /// <summary>The lowest of <c>RLIMIT_NPROC</c> and the <c>pids.max</c> of the cgroups that the process can see; null if there is none.</summary>
     /// <param name="root">The folder that holds <c>proc</c> and <c>sys</c>.</param>
-    public static int? Read(string root = "/") => OfUser(root).Concat(OfCgroups(root)).Min(Parse);
+    public static int? Read(string root = "/") => OfUser(root).Concat(OfCgroups(root)).Select(Parse).Min();
 
     private static IEnumerable<string?> OfUser(string root) => LinesOf(Path.Join(root, "proc/self/limits"))
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["Max", "processes", var soft, ..] ? soft : null);
