@@ -30,8 +30,11 @@ public sealed class MissedSplitTests
         string[] keys = [.. Enumerable.Range(0, 32).Select(each => $"key-{each}")];
         await Task.WhenAll(keys.Select(key => tallies.ApplyAsync(key).AsTask()));
         ImmutableArray<GroupId> before = await GroupsAsync();
+        await cluster.KillAsync(3);
 
-        ControlResult split = await KillThirdAndSplitAsync(cluster, control);
+        // The first attempt may go to the node that has just died.
+        ControlResult split = null!;
+        await UntilAsync(async () => (split = await control.SplitIntoAsync("tallies", 2, timeout: Cli.Tests.Cli.Patience)).Outcome != ControlOutcome.Unknown);
 
         Assert.True(split.IsSo, split.Detail);
         GroupId taker = Assert.Single((await GroupsAsync()).Except(before));
@@ -52,27 +55,6 @@ public sealed class MissedSplitTests
 
         async Task<ReplicaStatus?> TakerOnThirdAsync() =>
             (await cluster.StatusAsync(3)).Groups.Where(group => group.Group == taker).SelectMany(group => group.Replicas).FirstOrDefault(replica => replica.IsLocal);
-    }
-
-    /// <summary>A split is refused once the node counts as absent. On a busy machine that may come first, so the node dies again.</summary>
-    private static async Task<ControlResult> KillThirdAndSplitAsync(HostCluster cluster, ControlClient control)
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            await cluster.KillAsync(3);
-
-            // The first request may go to the node that has just died.
-            ControlResult split = null!;
-            await UntilAsync(async () =>
-                (split = await control.SplitIntoAsync("tallies", 2, timeout: Cli.Tests.Cli.Patience)).Outcome != ControlOutcome.Unknown);
-            if (split.IsSo || attempt == 5 || !split.Detail.Contains("too few nodes take replicas", StringComparison.Ordinal))
-            {
-                return split;
-            }
-
-            await cluster.StartAsync(3);
-            await cluster.UntilRegisteredAsync();
-        }
     }
 
     /// <summary>Counts the commands of each key. They need version 2, so one that is applied shows that version to be in force.</summary>
