@@ -18,7 +18,7 @@ public sealed class MissedSplitTests
     public async Task A_split_does_not_wait_for_a_node_that_is_down_whose_older_build_then_stops_until_its_upgrade(Host host)
     {
         int third = 2;
-        await using HostCluster cluster = await new HostCluster(host)
+        await using HostCluster cluster = await new HostCluster(host, settings: "config { absent-after = 1 h, repair-after = 1 h }")
         {
             Machines = (node, machines) => machines.Add("tally", () => new Tally(), version: node == 3 ? third : 2),
         }.StartAsync();
@@ -30,6 +30,9 @@ public sealed class MissedSplitTests
         string[] keys = [.. Enumerable.Range(0, 32).Select(each => $"key-{each}")];
         await Task.WhenAll(keys.Select(key => tallies.ApplyAsync(key).AsTask()));
         ImmutableArray<GroupId> before = await GroupsAsync();
+
+        // An absent node gets no replicas. A broken link hastens that verdict, but only for a config leader that has heard from the node.
+        await UntilLeadsAsync(client, new GroupId(2), new NodeId(3));
         await cluster.KillAsync(3);
 
         // The first attempt may go to the node that has just died.
