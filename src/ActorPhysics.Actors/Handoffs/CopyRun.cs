@@ -94,8 +94,9 @@ internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn term
             hasCaughtUp ? ResponseOutcome.Ok : ResponseOutcome.Unavailable,
             $"the copy comes first, and the old shard still serves ({_copiedBytes} bytes so far)");
 
-        // Pages grow while changes come faster than they leave. Only the walk is paced, since a copy must outrun the changes.
-        _pageBytes = page.ChangesLeft > 0
+        // Pages grow while the changes leave little room for the walk. Only the walk is paced, since a copy must outrun the changes.
+        bool isCrowded = page.ChangesLeft > 0 || (!page.BeginsCopy && page.To.Changes - page.From.Changes > page.StepRows);
+        _pageBytes = isCrowded
             ? Math.Min(2 * _pageBytes, PageBuilder.MaxPageBytes)
             : Math.Max(_pageBytes / 4 * 3, PiecesPerPage * courier.Bounds.PieceBytes);
         MonotonicTime next = !page.To.WalkFrom.Equals(page.From.WalkFrom) ? courier.Pay((int)page.Seal.LengthBytes)

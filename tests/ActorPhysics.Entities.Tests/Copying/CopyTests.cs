@@ -99,6 +99,26 @@ public sealed partial class CopyTests
     }
 
     [Fact]
+    public void A_copy_catches_up_with_an_entity_that_changes_more_often_than_a_page_has_rows()
+    {
+        TestHandoff split = NewSplit(pieceBytes: 256 * 1024);
+        string busy = Enumerable.Range(10, 20).Select(number => $"t/e{number}").First(Moves);
+        Until(split.Offer);
+
+        Assert.Contains(Enumerable.Range(0, 200), _ =>
+        {
+            // Each commit changes the entity's row and adds one to the feed. That makes 80 changes of 41 rows, and a page has 64 rows.
+            for (int commit = 0; commit < 40; commit++)
+            {
+                split.Giver.Commit(busy, new Outcome());
+            }
+
+            return split.CopyPage();
+        });
+        Finish(split);
+    }
+
+    [Fact]
     public void A_damaged_page_is_refused()
     {
         TestHandoff split = NewSplit();
@@ -232,11 +252,11 @@ public sealed partial class CopyTests
     [GeneratedRegex("t/e[0-9]{2}", RegexOptions.NonBacktracking)]
     private static partial Regex Entity();
 
-    private TestHandoff NewSplit(int stepRows = 32, int changes = 150)
+    private TestHandoff NewSplit(int stepRows = 32, int changes = 150, int pieceBytes = 2000)
     {
         TestShard giver = TestHandoff.NewShard(group: 1, KeyRange.All);
         Change(giver, changes);
-        return new TestHandoff(giver, TestHandoff.NewShard(group: 2, range: null)) { StepRows = stepRows, PieceBytes = 2000 };
+        return new TestHandoff(giver, TestHandoff.NewShard(group: 2, range: null)) { StepRows = stepRows, PieceBytes = pieceBytes };
     }
 
     private void MoveUnderFaults(TestHandoff handoff)

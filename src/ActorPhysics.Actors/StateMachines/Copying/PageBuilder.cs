@@ -17,8 +17,10 @@ internal sealed class PageBuilder(RowTransit transit, int pageBytes)
     // What a row takes in a page besides its key and value, at most.
     private const int RowOverheadBytes = 16;
 
+    // Notes are short and lie side by side, so a page can look at more of them than of rows.
+    private const int NotesPerRow = 4;
+
     private readonly RowPage _page = new();
-    private readonly HashSet<ByteString> _changed = [];
     private int _bytes;
 
     // A large page is there to catch up, so it may also look at more rows.
@@ -61,20 +63,31 @@ internal sealed class PageBuilder(RowTransit transit, int pageBytes)
         };
     }
 
-    /// <summary>Returns whether all of them fit.</summary>
+    /// <summary>Returns whether all of them fit. A row that has changed again is left to its later change, even if that is for another page.</summary>
     private bool AddChanges(CopyPosition position)
     {
-        for (StoreCursor note = transit.NotesFrom(position.Changes); note.MoveNext(); position.Changes++)
+        List<ByteString> keys = [];
+        Dictionary<ByteString, long> lastChanges = [];
+        for (StoreCursor note = transit.NotesFrom(position.Changes); keys.Count < NotesPerRow * _rowsLeft && note.MoveNext();)
         {
             ByteString key = ByteString.CopyFrom(note.Value);
+            lastChanges[key] = position.Changes + keys.Count;
+            keys.Add(key);
+        }
+
+        foreach (ByteString key in keys)
+        {
             bool isWalked = position.WalkFrom.IsEmpty || key.Span.SequenceCompareTo(position.WalkFrom.Span) < 0;
-            if (_rowsLeft-- == 0 || (isWalked && _changed.Add(key) && !TryAdd(key, transit.Store.FindAny(key.Span))))
+            bool isDue = isWalked && lastChanges[key] == position.Changes;
+            if (isDue && (_rowsLeft-- == 0 || !TryAdd(key, transit.Store.FindAny(key.Span))))
             {
                 return false;
             }
+
+            position.Changes++;
         }
 
-        return true;
+        return position.Changes == transit.State.Position.Changes;
     }
 
     /// <summary>Returns where to go on; empty at the end.</summary>
