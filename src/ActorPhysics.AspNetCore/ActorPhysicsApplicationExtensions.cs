@@ -1,4 +1,3 @@
-using System.Text.Json;
 using ActorPhysics.Akka;
 using ActorPhysics.Hosting.Nodes;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
@@ -18,7 +17,11 @@ public static partial class ActorPhysicsApplicationExtensions
         app.UseExceptionHandler();
         app.UseStatusCodePages();
         app.UseEntityProblemDetails();
-        app.Use(ExplainBadRequestAsync);
+        app.Use(BadRequests.ExplainAsync);
+        foreach (string key in OptionBinder.FindKeysOutsideSection(app.Configuration))
+        {
+            KeyIgnored(app.Logger, key);
+        }
 
         // Mapping the probes would throw the mistake that RunActorPhysicsAsync reports.
         if (app.Services.FindActorPhysicsSettingsError() is not null)
@@ -66,21 +69,10 @@ public static partial class ActorPhysicsApplicationExtensions
 
     private static HealthCheckOptions ChecksTagged(string tag) => new() { Predicate = check => check.Tags.Contains(tag) };
 
-    /// <summary>The caller's mistake is told to the caller, and is no error in the log.</summary>
-    private static async Task ExplainBadRequestAsync(HttpContext http, RequestDelegate next)
-    {
-        try
-        {
-            await next(http).ConfigureAwait(false);
-        }
-        catch (BadHttpRequestException mistake) when (!http.Response.HasStarted)
-        {
-            string detail = mistake.InnerException is JsonException json
-                ? $"The body is wrong at {json.Path ?? "$"}. {json.Message}"
-                : mistake.Message;
-            await Results.Problem(detail, statusCode: mistake.StatusCode).ExecuteAsync(http).ConfigureAwait(false);
-        }
-    }
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Key} has no effect. Separate the parts of an option's key by a colon, or by two underscores in an environment variable.")]
+    private static partial void KeyIgnored(ILogger logger, string key);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The service is stopped during its start.")]
     private static partial void StoppedDuringStart(ILogger logger);

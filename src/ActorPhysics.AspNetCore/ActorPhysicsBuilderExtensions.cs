@@ -65,7 +65,7 @@ public static class ActorPhysicsBuilderExtensions
             beforeNode?.Invoke(akka, services);
             var options = new ActorPhysicsOptions();
             configure(options);
-            OptionBinder.Override(options, builder.Configuration.GetSection("Physics"));
+            OptionBinder.Override(options, builder.Configuration.GetSection(OptionBinder.Section));
             AddDefaults(options, akka.Configuration.GetOrElse(Config.Empty));
             akka.WithActorPhysics(options);
             afterNode?.Invoke(akka, services);

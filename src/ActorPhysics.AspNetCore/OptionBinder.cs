@@ -9,6 +9,8 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Applies the configuration's section <c>Physics</c> to the options, and explains its mistakes.</summary>
 internal static class OptionBinder
 {
+    public const string Section = "Physics";
+
     /// <exception cref="PhysicsConfigurationException">A key is no option, or a list is given as one value.</exception>
     public static void Override(ActorPhysicsOptions options, IConfigurationSection settings)
     {
@@ -31,6 +33,16 @@ internal static class OptionBinder
         {
             throw new PhysicsConfigurationException(string.Join(' ', mistakes));
         }
+    }
+
+    /// <summary>Keys such as <c>Physics_NodeId</c>, which name an option but miss its section.</summary>
+    public static IEnumerable<string> FindKeysOutsideSection(IConfiguration configuration)
+    {
+        var options = typeof(ActorPhysicsOptions).GetProperties().Select(option => option.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        return configuration.GetChildren().Select(setting => setting.Key).Where(key =>
+            key.Split('_', '.') is [var section, var option, ..]
+            && section.Equals(Section, StringComparison.OrdinalIgnoreCase)
+            && options.Contains(option));
     }
 
     private static IEnumerable<string> FindMistakes(IConfigurationSection section, Type type)

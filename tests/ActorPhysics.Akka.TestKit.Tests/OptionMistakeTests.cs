@@ -26,6 +26,25 @@ public sealed class OptionMistakeTests
     [InlineData("Nodes=")]
     public void Another_case_and_an_empty_list_are_accepted(string setting) => Assert.Null(FindError(setting));
 
+    [Theory]
+    [InlineData("Physics_NodeId", 1)]
+    [InlineData("PHYSICS_NODES_0", 1)]
+    [InlineData("Physics.NodeId", 1)]
+    [InlineData("Physics:NodeId", 0)]
+    [InlineData("PHYSICS_SERVICE_PORT", 0)]
+    public void An_option_outside_its_section_gets_a_warning(string key, int expected)
+    {
+        var warnings = new Warnings();
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder([$"--{key}=1"]);
+        warnings.AddTo(builder.Services);
+        builder.AddActorPhysics("bank", physics => physics.AddEntity<Account>("account"));
+        using WebApplication app = builder.Build();
+
+        app.UseActorPhysics();
+
+        Assert.Equal(expected, warnings.With($"{key} has no effect").Length);
+    }
+
     private static string? FindError(params string[] settings)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder([.. settings.Select(setting => $"--Physics:{setting}")]);

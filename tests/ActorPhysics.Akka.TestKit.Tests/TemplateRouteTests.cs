@@ -45,6 +45,9 @@ public sealed class TemplateRouteTests
             ("""{"account":null,"cents":1}""", "$.account"),
             ("""{"account":"anna","cents":-1}""", "$.cents"),
             ("{", "The body is wrong"),
+            ("""{"account":"anna","cents":1,}""", "trailing comma"),
+            ("", "needs a body"),
+            ("null", "needs a body"),
         ];
 
         foreach ((string body, string named) in mistakes)
@@ -53,7 +56,9 @@ public sealed class TemplateRouteTests
             using HttpResponseMessage response = await http.PostAsync("/deposits", content);
             Assert.Equal(
                 (HttpStatusCode.BadRequest, "application/problem+json"), (response.StatusCode, response.Content.Headers.ContentType?.MediaType));
-            Assert.Contains(named, (string?)(await response.Content.ReadFromJsonAsync<JsonNode>())?["detail"], StringComparison.Ordinal);
+            string? detail = (string?)(await response.Content.ReadFromJsonAsync<JsonNode>())?["detail"];
+            Assert.Contains(named, detail, StringComparison.Ordinal);
+            Assert.DoesNotMatch("annotation|reader options|Service", detail);
         }
 
         JsonNode? document = await http.GetFromJsonAsync<JsonNode>("/openapi/v1.json");
