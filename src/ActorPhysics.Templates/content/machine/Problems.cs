@@ -13,8 +13,11 @@ public static class Problems
     {
         if (context.Exception is OperationException or AskTimeoutException or ObjectDisposedException)
         {
-            // A caller that repeats a command which may have taken effect can apply it twice.
-            context.ProblemDetails.Extensions["mayHaveTakenEffect"] = context.Exception is not OperationException { MayHaveTakenEffect: false };
+            bool mayHaveTakenEffect = context.Exception is not OperationException { MayHaveTakenEffect: false };
+            context.ProblemDetails.Extensions["mayHaveTakenEffect"] = mayHaveTakenEffect;
+            context.ProblemDetails.Detail = mayHaveTakenEffect
+                ? "The request may have taken effect. If you repeat it, it may take effect twice."
+                : "The request changed nothing.";
         }
     }
 
