@@ -36,7 +36,9 @@ internal static class NodesCommand
     {
         var line = new ControlCommandLine();
         Command command = line.ThatAsks(new Command(
-            name, $"Show each node's address, zone, weight, condition, replica and leader counts, and last contact. Example: {example}"));
+            name,
+            "Show each node's address, zone, weight, condition and last contact, its number of replicas in spaces, and how many groups it leads. "
+            + $"'status' also shows the replicas of groups from the settings. Example: {example}"));
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await line.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
