@@ -63,7 +63,7 @@ internal sealed class PageBuilder(RowTransit transit, int pageBytes)
         };
     }
 
-    /// <summary>Returns whether all of them fit. A row that has changed again is left to its later change, even if that is for another page.</summary>
+    /// <summary>Returns whether all of them fit. A row that has changed again is left to its later change, even on another page.</summary>
     private bool AddChanges(CopyPosition position)
     {
         List<ByteString> keys = [];
