@@ -119,6 +119,18 @@ public sealed partial class CopyTests
     }
 
     [Fact]
+    public void A_replica_that_is_behind_the_copy_gives_no_page()
+    {
+        TestHandoff split = NewSplit();
+        Until(split.Offer);
+        TestShard lagging = split.Giver.Restart();
+        Change(split.Giver, times: 40);
+        Until(split.CopyPage);
+
+        Assert.Empty(split.ReadPage(lagging));
+    }
+
+    [Fact]
     public void A_damaged_page_is_refused()
     {
         TestHandoff split = NewSplit();
