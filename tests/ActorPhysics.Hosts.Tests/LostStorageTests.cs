@@ -129,6 +129,10 @@ public sealed class LostStorageTests
 
         await cluster.StartAsync(1);
 
+        // A request for the status is not repeated, so it needs a node that has opened the space, and a connection from after the restart.
+        await UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Problems.Any(problem =>
+            problem.Description.StartsWith("space 'sales' on n1 is stopped", StringComparison.Ordinal)));
+        sales = new CausalSpaceClient(await cluster.ConnectAsync(), "sales");
         CausalReplicaStatus replica = null!;
         await UntilAsync(async () => (replica = (await sales.StatusAsync()).Replicas[0]) is { Origin: not 0 } || replica.Problem.Contains("stopped", StringComparison.Ordinal));
         Assert.Contains("the only replica is damaged", replica.Problem, StringComparison.Ordinal);

@@ -27,6 +27,12 @@ public sealed class CallAllocationTests
         });
         EntityClient entities = cluster[1].GetActorPhysics().Entities.WithTimeout(TimeSpan.FromMinutes(2));
 
+        // A new shard begins with the first version of its machine, which logs a whole state in place of a patch.
+        await HostCluster.UntilAsync(async () => (await cluster[1].GetActorPhysics().GetStatusAsync()).Groups.Any(group =>
+            group.Name.StartsWith("entities", StringComparison.Ordinal)
+            && group.MachineVersion > 1
+            && group.MachineVersion == group.SupportedMachineVersion));
+
         long read = await LeastKiBAsync(entities.Get<Order>("small"), new Count(Lines: 1, By: 0));
         long change = await LeastKiBAsync(entities.Get<Order>("small"), new Count(Lines: 1, By: 1));
         long largeChange = await LeastKiBAsync(entities.Get<Order>("large"), new Count(Lines: 500, By: 1));
