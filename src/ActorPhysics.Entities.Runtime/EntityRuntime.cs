@@ -60,6 +60,10 @@ internal sealed class EntityRuntime : IEntityRuntime
         Schedules = [.. Types.Schedules.Select(each => new ScheduleDeclaration(node, this, each.Key, each.Value.Times))];
         Array.ForEach(Schedules, schedule => schedule.Start());
         Build = ApplicationBuild.Describe(Types.All.Select(type => type.Class.Assembly));
+        if (!Services.Flows.IsSimulated)
+        {
+            HandlerThreads.Shared.Shortages.Add(node.Logger);
+        }
     }
 
     public ScheduleDeclaration[] Schedules { get; }

@@ -40,6 +40,8 @@ internal sealed class HandlerThreads : ISleeper
 
     public static HandlerThreads Shared { get; } = new(ExtraThread.TryStart);
 
+    public ThreadShortageLog Shortages { get; } = new();
+
     private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
 
     /// <param name="isDelivery">Whether it only handles timers and messages.</param>
@@ -112,6 +114,7 @@ internal sealed class HandlerThreads : ISleeper
     private void ReviseLimit()
     {
         int waiting;
+        int blocked;
         long ended;
         lock (_queue)
         {
@@ -121,10 +124,14 @@ internal sealed class HandlerThreads : ISleeper
                 return;
             }
 
-            (waiting, ended) = (_workers.Count(worker => worker.IsWaitingInHandler), _ended);
+            (waiting, blocked, ended) = (_workers.Count(worker => worker.IsWaitingInHandler), _busy.Blocked, _ended);
         }
 
         _limit.Press(Now, waiting, ended);
+        if (blocked >= _limit.Ceiling)
+        {
+            Shortages.Report(Now, _limit.Ceiling);
+        }
     }
 
     private void RunWorker()
