@@ -86,7 +86,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
-        _running?.Abandon();
+        if (_running?.Abandon() is { } stuck)
+        {
+            // Most callers have given up by now, and their calls never reach an outcome.
+            Report(stuck, new Outcome(), ReplyKind.Failed, HandlerRun.TimedOut(), stateBytes: 0);
+        }
+
         Continue();
     }
 
@@ -187,9 +192,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             for (int i = 0; i < count; i++)
             {
                 (CallReply reply, Exception? fault, int stateBytes) = batch.Results[i];
-                Runtime.Log.Ended(_calls[i], batch.Commit.Outcomes[i], fault);
-                string cause = _calls[i].Cause switch { HandlerCause.Client => "client", HandlerCause.Timer => "timer", _ => "message" };
-                Runtime.Caller.Meter?.Record(key, _calls[i].Call.Message, cause, reply.Kind, stateBytes, shard.Loop.Now - _calls[i].Arrival);
+                Report(_calls[i], batch.Commit.Outcomes[i], reply.Kind, fault, stateBytes);
                 Runtime.Replies.Respond(_calls[i], reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
             }
 
@@ -201,6 +204,19 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
 
         Continue();
+    }
+
+    private void Report(PendingCall call, Outcome outcome, ReplyKind kind, Exception? fault, int stateBytes)
+    {
+        if (call.IsReported)
+        {
+            return;
+        }
+
+        call.IsReported = true;
+        Runtime.Log.Ended(call, outcome, fault);
+        string cause = call.Cause switch { HandlerCause.Client => "client", HandlerCause.Timer => "timer", _ => "message" };
+        Runtime.Caller.Meter?.Record(key, call.Call.Message, cause, kind, stateBytes, shard.Loop.Now - call.Arrival);
     }
 
     private void ContinueAfterPrefetch(Origin origin)

@@ -66,11 +66,14 @@ internal sealed class Batch(
     }
 
     /// <summary>Gives up the running handler. Called on the loop.</summary>
-    public void Abandon()
+    /// <returns>Its call; null if no handler was under way.</returns>
+    public PendingCall? Abandon()
     {
         Attempt stuck = _running;
+        bool wasUnderWay = stuck.Flow.IsUnderWay;
         stuck.Call.IsStuck = true;
         runtime.Services.Flows.Blocked.Abandon(stuck.Flow, stuck.Call.Call.Message, HandlerRun.TimedOut());
+        return wasUnderWay ? stuck.Call : null;
     }
 
     private async Task RunAsync()

@@ -24,6 +24,9 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// <summary>Its handler did not return in time, and is not run again.</summary>
     public bool IsStuck { get; set; }
 
+    /// <summary>Whether the log and the metrics have its outcome.</summary>
+    public bool IsReported { get; set; }
+
     /// <summary>Whether it is a timer or a message, which the outbox retries after a failure.</summary>
     public bool IsDelivery => Origin.Caller == 0;
 

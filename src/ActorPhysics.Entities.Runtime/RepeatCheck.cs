@@ -40,7 +40,7 @@ internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply
         }
         catch (Exception fault)
         {
-            Runtime.Log.Failure(Pending.Call.Key, Message, fault);
+            LogFailure(fault);
             return Withheld("A filter has failed.");
         }
     }

@@ -32,7 +32,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         catch (Exception fault)
         {
             answer = FailureOf(fault);
-            Runtime.Log.Failure(Key, Trial.Message, items.HasFailedRead ? null : fault);
+            LogFailure(items.HasFailedRead ? null : fault);
         }
 
         // Whatever the handler has made of it, the transaction fails as for any other read.

@@ -12,7 +12,7 @@ namespace ActorPhysics.Entities.Runtime;
 internal abstract class UnqueuedRun<TAnswer>(EntityShard shard, PendingCall call, Message message) : ITimerTarget
 {
     private TimerHandle _timeout;
-    private bool _hasEnded;
+    private volatile bool _hasEnded;
 
     protected Flow Flow { get; } = new(shard.Runtime.Services.Flows, call.Call.Key);
 
@@ -32,6 +32,11 @@ internal abstract class UnqueuedRun<TAnswer>(EntityShard shard, PendingCall call
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
+        if (Flow.IsUnderWay)
+        {
+            LogFailure(HandlerRun.TimedOut());
+        }
+
         End(TimedOut);
         Runtime.Services.Flows.Blocked.Abandon(Flow, message, HandlerRun.TimedOut());
     }
@@ -40,6 +45,15 @@ internal abstract class UnqueuedRun<TAnswer>(EntityShard shard, PendingCall call
     protected abstract Task<TAnswer> RunAsync();
 
     protected abstract void Respond(TAnswer answer);
+
+    /// <summary>Callable from any thread. A run that has passed its limit is not logged again.</summary>
+    protected void LogFailure(Exception? fault)
+    {
+        if (!_hasEnded)
+        {
+            Runtime.Log.Failure(call.Call.Key, message, fault);
+        }
+    }
 
     /// <summary>Returns the type of the called entity.</summary>
     /// <exception cref="EntityException">The type is unknown, or an earlier run of this request still blocks its thread.</exception>

@@ -22,6 +22,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     private readonly TaskCompletionSource _ended = new();
     private FlowContext? _poolContext;
     private Exception? _fault;
+    private volatile bool _hasStarted;
     private volatile bool _hasReturned;
     private volatile bool _wasGivenUp;
     private bool _hasEnded;
@@ -51,6 +52,9 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
 
     public bool HasEnded => Volatile.Read(ref _hasEnded) || Volatile.Read(ref _openWork) < 0;
 
+    /// <summary>False while it still waits for a thread.</summary>
+    public bool IsUnderWay => _hasStarted && !HasEnded;
+
     /// <summary>Whether its code was abandoned or threw. Work that outlives such a flow is no sign of a forgotten <c>await</c>.</summary>
     public bool WasGivenUp => _wasGivenUp;
 
@@ -62,6 +66,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     {
         if (!HasEnded)
         {
+            _hasStarted = true;
             BeginWork();
             Turn.Take();
             _ = RunAsync(code);
