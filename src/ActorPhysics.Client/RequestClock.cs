@@ -87,6 +87,12 @@ internal sealed class RequestClock : IAsyncDisposable
                 continue;
             }
 
+            if (request.Connection is { } connection && request.List == connection.InFlight)
+            {
+                string earlier = request.Trouble is "" ? "" : $" Earlier: {request.Trouble}";
+                request.LastTrouble = $"{connection.Link.Address} did not answer the request in time.{earlier}";
+            }
+
             _core.GiveUp(request, UnknownCause.Deadline, new RequestTimedOutException(request.Trouble));
             completed.Add(request);
         }

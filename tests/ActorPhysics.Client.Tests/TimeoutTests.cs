@@ -28,6 +28,22 @@ public sealed class TimeoutTests
         Assert.Equal(("a=1", "b=2"), ((await byOptions.Soon()).Text(), (await byArgument.Soon()).Text()));
     }
 
+    [Fact]
+    public async Task A_timeout_names_the_node_that_owes_the_answer()
+    {
+        var clock = new ManualClock();
+        await using var cluster = new FakeCluster { Intercept = call => call.IsUserCommand };
+        await using ActorPhysicsClient client =
+            await cluster.ConnectAsync(options => options with { Clock = clock, AttemptTimeout = Timeout.InfiniteTimeSpan });
+        var write = client.WriteText("a", TimeSpan.FromSeconds(10)).AsTask();
+        await Waiting.Until(() => cluster.UserCommands.Count == 1);
+
+        clock.Advance(TimeSpan.FromSeconds(11));
+
+        var timeout = await Assert.ThrowsAsync<OutcomeUnknownException>(() => write.Soon());
+        Assert.Contains($"{cluster.UserCommands[0].Node.Address} did not answer the request in time.", timeout.Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [MemberData(nameof(Unlimited))]
     public async Task Scans_and_transactions_accept_no_limit(long ticks)

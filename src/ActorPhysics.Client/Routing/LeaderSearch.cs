@@ -332,8 +332,12 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         int answers = heard.Count(probe => probe.Answered);
         bool nobodyHosts = heard.Count > 0 && heard.TrueForAll(probe => probe is { Answered: true, Hosts: false });
         string trouble = string.Join(" ", heard.Where(probe => probe.Trouble.Length > 0).Select(probe => probe.Trouble).Take(5));
-        return new Finding(
-            best?.Link, best?.Epoch ?? default, trouble.Length > 0 || best is not null ? trouble : "No node knows of a leader.", nobodyHosts)
+        if (trouble.Length == 0 && best is null)
+        {
+            trouble = heard.Exists(probe => probe.Follows) ? "Only followers answered." : "No node knows of a leader.";
+        }
+
+        return new Finding(best?.Link, best?.Epoch ?? default, trouble, nobodyHosts)
         { Answers = answers, MayBeGone = answers > 0 && !heard.Exists(probe => probe.Hosts) };
     }
 
