@@ -25,7 +25,10 @@ internal static class BadRequests
     {
         if (mistake.InnerException is JsonException json)
         {
-            string reason = Advice.Aggregate(json.Message, (text, advice) => text.Replace(advice, "", StringComparison.Ordinal));
+            // For a constructor's parameter, .NET names the enclosing type in place of the value's.
+            string reason = json.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal)
+                ? "The value has the wrong type or format, or is out of range."
+                : Advice.Aggregate(json.Message, (text, advice) => text.Replace(advice, "", StringComparison.Ordinal));
             return $"The body is wrong at {json.Path ?? "$"}. {reason}";
         }
 

@@ -43,7 +43,7 @@ public sealed class TemplateRouteTests
         [
             ("""{"account":"anna"}""", "cents"),
             ("""{"account":null,"cents":1}""", "$.account"),
-            ("""{"account":"anna","cents":-1}""", "$.cents"),
+            ("""{"account":"anna","cents":-1}""", "$.cents. The value has the wrong type or format, or is out of range."),
             ("{", "The body is wrong"),
             ("""{"account":"anna","cents":1,}""", "trailing comma"),
             ("", "needs a body"),
