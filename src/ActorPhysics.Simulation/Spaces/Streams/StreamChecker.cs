@@ -117,7 +117,8 @@ internal sealed class StreamChecker(Action<Symptom, string, string> report)
         private int _owed;
         private int _checked;
 
-        public bool HasAll => FindMissing(Source.Count) is null;
+        /// <summary>Names a stored append that it has not been given; null if there is none.</summary>
+        public string? Gap => FindMissing(Source.Count) is { } missing ? $"{Name} lacks {Describe(missing)}" : null;
 
         private List<AppendAttempt> Source => stream is null ? checker._stored : checker.Of(stream).Stored;
 
@@ -126,11 +127,7 @@ internal sealed class StreamChecker(Action<Symptom, string, string> report)
         /// <summary>A read to the end begins: it must return all that is stored by now.</summary>
         public void Begin() => _owed = Source.Count;
 
-        public void End()
-        {
-            AppendAttempt? missing = FindMissing(_owed);
-            checker.Require(missing is null, Symptom.StaleRead, InvariantNames.ReadFreshness, () => $"{Name} skipped {Describe(missing!)}");
-        }
+        public void End() => ReportSkipped(FindMissing(_owed));
 
         public void See(StreamEvent read)
         {
@@ -138,6 +135,12 @@ internal sealed class StreamChecker(Action<Symptom, string, string> report)
             bool isRight = attempt.Stream == read.Stream && attempt.Sequences.Contains(read.Sequence) && (tag is null || tag == attempt.Tag);
             checker.Require(isRight, Symptom.WrongResult, InvariantNames.StateMachineSafety, () => $"{Name} has {Describe(attempt)} at {read.Sequence} of {read.Stream}");
             checker.Store(attempt);
+            if (read.Sequence > _last.GetValueOrDefault(read.Stream, after) + 1)
+            {
+                // A live feed has no end at which the gap would show.
+                ReportSkipped(checker.Of(read.Stream).Stored.Find(earlier => Lacks(earlier, before: read.Sequence)));
+            }
+
             Advance(read.Stream, read.Sequence);
             _seen.Add((read.Stream, read.Sequence));
         }
@@ -160,16 +163,24 @@ internal sealed class StreamChecker(Action<Symptom, string, string> report)
         {
             for (; _checked < count; _checked++)
             {
-                AppendAttempt attempt = Source[_checked];
-                long excused = Math.Max(_cliffs.GetValueOrDefault(attempt.Stream, after), checker.Of(attempt.Stream).DeletedThrough);
-                if ((tag is null || tag == attempt.Tag) && attempt.Sequences.Any(sequence => sequence > excused && !_seen.Contains((attempt.Stream, sequence))))
+                if (Lacks(Source[_checked], before: long.MaxValue))
                 {
-                    return attempt;
+                    return Source[_checked];
                 }
             }
 
             return null;
         }
+
+        private bool Lacks(AppendAttempt attempt, long before)
+        {
+            long excused = Math.Max(_cliffs.GetValueOrDefault(attempt.Stream, after), checker.Of(attempt.Stream).DeletedThrough);
+            return (tag is null || tag == attempt.Tag)
+                && attempt.Sequences.Any(sequence => sequence > excused && sequence < before && !_seen.Contains((attempt.Stream, sequence)));
+        }
+
+        private void ReportSkipped(AppendAttempt? missing) =>
+            checker.Require(missing is null, Symptom.StaleRead, InvariantNames.ReadFreshness, () => $"{Name} skipped {Describe(missing!)}");
     }
 
     private sealed class History

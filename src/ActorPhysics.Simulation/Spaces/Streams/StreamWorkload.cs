@@ -45,10 +45,21 @@ internal sealed class StreamWorkload : IWorldPart
         ? [new SpaceSettings { Name = SecondSpace, Specification = StreamMachine.Definition.Name, InitialShards = 1, Replicas = _run.Plan.Replicas }]
         : [];
 
-    public (Symptom Symptom, string What)? Unfinished =>
-        HaveWritersEnded && _readers.TrueForAll(reader => reader.IsCompletedSuccessfully) && _followers.TrueForAll(follower => follower.HasAll)
-            ? null
-            : (Symptom.Unanswered, "a writer or reader of streams has not finished, or a live feed lacks events");
+    public (Symptom Symptom, string What)? Unfinished
+    {
+        get
+        {
+            if (!HaveWritersEnded || !_readers.TrueForAll(reader => reader.IsCompletedSuccessfully))
+            {
+                return (Symptom.Unanswered, "a writer or reader of streams has not finished");
+            }
+
+            // The cluster has served the other readers to the end, so a live feed that stays behind is stale.
+            return _followers.Find(follower => follower.Gap is not null) is { } behind
+                ? (Symptom.StaleRead, $"{behind.Gap}, although it is live")
+                : null;
+        }
+    }
 
     public IEnumerable<KeyValuePair<string, int>> Counts => [new("Append", _checker.Stored), new("FencedAppend", _fenced), new("UncertainAppend", _uncertain), new("Cliff", _cliffs)];
 
