@@ -45,6 +45,30 @@ public sealed class TimeoutTests
     }
 
     [Theory]
+    [InlineData(true, "Only followers answered.")]
+    [InlineData(false, "No node knows of a leader.")]
+    public async Task A_timeout_without_a_leader_says_whether_the_nodes_know_of_one(bool eachFollowsAnother, string reason)
+    {
+        var clock = new ManualClock();
+        await using var cluster = new FakeCluster();
+        cluster.InterceptStatus = call =>
+        {
+            cluster.Elect(eachFollowsAnother ? cluster.Nodes.First(node => node != call.Node) : null);
+            return false;
+        };
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(options => options with { Clock = clock });
+        var read = client.ReadText("a", timeout: TimeSpan.FromSeconds(10)).AsTask();
+        bool IsSearchPaused() =>
+            Enumerable.Range(1, cluster.Options.LongestBackoff.Milliseconds).Any(pause => clock.HasTimerIn(TimeSpan.FromMilliseconds(pause)));
+        await Waiting.Until(IsSearchPaused);
+
+        clock.Advance(TimeSpan.FromSeconds(11));
+
+        var timeout = await Assert.ThrowsAsync<RequestTimedOutException>(() => read.Soon());
+        Assert.Contains(reason, timeout.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [MemberData(nameof(Unlimited))]
     public async Task Scans_and_transactions_accept_no_limit(long ticks)
     {

@@ -60,6 +60,8 @@ public sealed class TemplateTests
     [InlineData("/fail/TimedOut/true", 504, "\"mayHaveTakenEffect\":true")]
     [InlineData("/fail/Unavailable/false", 503, "\"mayHaveTakenEffect\":false")]
     [InlineData("/fail/Unavailable/true", 504, "\"mayHaveTakenEffect\":true")]
+    [InlineData("/fail/TimedOut/true", 504, "If you repeat it, it may take effect twice.")]
+    [InlineData("/fail/Unavailable/false", 503, "The request changed nothing.")]
     [InlineData("/fail/Refused/false", 422, "\"status\":422")]
     [InlineData("/fail/BadRequest/false", 400, "\"status\":400")]
     [InlineData("/throw", 500, "\"status\":500")]
