@@ -113,14 +113,24 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
     public bool NeedsMeasurementOf(NodeId peer) =>
         Standing != ClockStanding.Right || (_peers.TryGetValue(peer, out Reading known) && (known.IsDoubted || !IsNearUsed(known.OffsetMs)));
 
-    /// <summary>Whether fresh measurements show that more than half of the cluster's clocks are near the node's time.</summary>
+    /// <summary>
+    /// Whether most of the cluster's clocks are freshly measured, and at least half of all are near the node's time. No majority can then have
+    /// another time.
+    /// </summary>
     /// <param name="nodes">The size of the cluster, including this node and those that are down.</param>
     public bool IsConfirmed(MonotonicTime now, int nodes)
     {
-        // Two clocks that agree with the majority may be at opposite ends of the bound.
-        int peers = _peers.Values.Count(each =>
-            each.MeasuredAt is { } at && now - at <= MeasurementLife && Math.Abs(each.OffsetMs - _usedMs.GetValueOrDefault()) <= 2 * BoundMs);
-        return Standing is ClockStanding.Right or ClockStanding.Outvoted && 2 * (peers + (_usesOwn ? 1 : 0)) > nodes;
+        int measured = 1;
+        int near = _usesOwn ? 1 : 0;
+        foreach (Reading peer in _peers.Values.Where(each => each.MeasuredAt is { } at && now - at <= MeasurementLife))
+        {
+            measured++;
+
+            // Two clocks that agree with the majority may be at opposite ends of the bound.
+            near += Math.Abs(peer.OffsetMs - _usedMs.GetValueOrDefault()) <= 2 * BoundMs ? 1 : 0;
+        }
+
+        return Standing is ClockStanding.Right or ClockStanding.Outvoted && 2 * measured > nodes && 2 * near >= nodes;
     }
 
     private static long MillisecondsOf(MonotonicTime time) => time.Microseconds / 1000;

@@ -47,6 +47,27 @@ public sealed class ClockJudgeTests
         Assert.Equal(0, Read(own));
     }
 
+    [Theory]
+    [InlineData(4, 1, new[] { 0, 0 }, true)]
+    [InlineData(4, 0, new[] { 0, 1 }, true)]
+    [InlineData(4, 0, new[] { 0 }, false)]
+    [InlineData(4, 0, new[] { 0, 1, 1 }, false)]
+    [InlineData(5, 0, new[] { 0, 1 }, false)]
+    [InlineData(2, 0, new[] { 1 }, false)]
+    public void Half_of_all_clocks_confirm_a_time_only_if_they_outvote_another(int nodes, int ownHour, int[] peerHours, bool isConfirmed)
+    {
+        static LogTime AtHour(int hour) => new(1_700_000_000_000 + ((ulong)hour * 3_600_000));
+        var judge = new ClockJudge(TimeSpan.Zero);
+        foreach ((int index, int hour) in peerHours.Index())
+        {
+            judge.Measure(new NodeId((ulong)index + 2), AtHour(hour), askedAt: default, now: default);
+        }
+
+        judge.Read(now: default, AtHour(ownHour));
+
+        Assert.Equal(isConfirmed, judge.IsConfirmed(now: default, nodes));
+    }
+
     [Fact]
     public void Readings_stay_usable_while_no_message_arrives()
     {
