@@ -217,6 +217,8 @@ public static class LineDigests
             case HeartbeatAnswer answer:
                 digest.Add(11UL);
                 digest.Add(answer.Round.Value);
+                digest.Add(answer.IsHalted);
+                digest.Add(answer.Applied);
                 return true;
             case ReadIndexRequest request:
                 digest.Add(12UL);

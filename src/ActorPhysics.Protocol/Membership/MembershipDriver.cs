@@ -4,6 +4,7 @@ using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Line.Replication;
 using ActorPhysics.Protocol.Line.State;
 
@@ -36,6 +37,11 @@ internal sealed class MembershipDriver(ReplicaState state)
             return Refuse(change, Refusal.BadMembership, refusal);
         }
 
+        if (first.Stage == MembershipStage.Joint && LeavesNoWorkingVoter(first, peers))
+        {
+            return Refuse(change, Refusal.Unavailable, "every voter that would remain is halted, damaged or down");
+        }
+
         return first.Stage != MembershipStage.Joint || HasLivingQuorum(first, peers)
             ? first
             : Refuse(change, Refusal.Unavailable, "too few of the members that would remain are alive: the change could not be committed, nor taken back");
@@ -48,7 +54,8 @@ internal sealed class MembershipDriver(ReplicaState state)
     /// <summary>The configuration that is due next, or null.</summary>
     public GroupConfiguration? NextStep(IReadOnlyList<PeerProgress> peers)
     {
-        if (state.Configuration.Stage == MembershipStage.Settled || !MayGoOn)
+        if (state.Configuration.Stage == MembershipStage.Settled || !MayGoOn
+            || LeavesNoWorkingVoter(state.Configuration, peers) || AwaitsSoleVoter(peers))
         {
             return null;
         }
@@ -56,6 +63,19 @@ internal sealed class MembershipDriver(ReplicaState state)
         return state.Configuration.Stage == MembershipStage.Joint
             ? Reconfiguration.LeaveJoint(state.Configuration)
             : EnterJoint(peers);
+    }
+
+    /// <summary>Notes whether a peer could go on without this leader. A halted leader has no state to give, so it waits for nobody.</summary>
+    public void NoteService(PeerProgress peer, HeartbeatAnswer answer, bool isLeaderHalted)
+    {
+        peer.IsOutOfService = answer.IsHalted && !isLeaderHalted;
+
+        // Earlier releases do not say how far they have applied.
+        bool hasApplied = answer.Applied >= state.Configurations.NewestFrom || answer.Applied == LogIndex.Zero;
+        if (state.Configuration.Stage == MembershipStage.Joint && (hasApplied || isLeaderHalted))
+        {
+            peer.AppliedJoint = state.Configuration.Epoch;
+        }
     }
 
     /// <summary>The trunk says that this leader is no voter any more: it has led the change to its end and steps down.</summary>
@@ -105,6 +125,22 @@ internal sealed class MembershipDriver(ReplicaState state)
 
         return configuration.Quorums.IsCommitQuorum(living);
     }
+
+    /// <summary>A halted replica still acknowledges entries, but only a member that works can give it a state to go on from.</summary>
+    private bool LeavesNoWorkingVoter(GroupConfiguration change, IReadOnlyList<PeerProgress> peers)
+    {
+        bool StaysVoter(ReplicaId replica) => change.Target!.Members.Any(member => member.Replica == replica && member.Role == MemberRole.Voter);
+
+        return !StaysVoter(state.Self)
+            && peers.Any(peer => peer.IsOutOfService && StaysVoter(peer.Peer))
+            && !peers.Any(peer => !peer.IsOutOfService && StaysVoter(peer.Peer) && IsAlive(peer));
+    }
+
+    /// <summary>A peer that will be the only voter may yet halt at an entry from before the change.</summary>
+    private bool AwaitsSoleVoter(IReadOnlyList<PeerProgress> peers) =>
+        state.Configuration is { Stage: MembershipStage.Joint, Target: { } target }
+        && target.Members.Where(member => member.Role == MemberRole.Voter).ToArray() is [var sole]
+        && peers.Any(peer => peer.Peer == sole.Replica && peer.AppliedJoint != state.Configuration.Epoch);
 
     // To a new leader everybody seems to have been heard just now; who has said nothing yet in this epoch may be dead for long.
     private bool IsAlive(PeerProgress peer) =>

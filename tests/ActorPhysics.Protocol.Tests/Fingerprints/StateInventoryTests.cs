@@ -137,7 +137,7 @@ public sealed class StateInventoryTests
         "PeerProgress.ChunkUnderWay", "PeerProgress.CommitHeard", "PeerProgress.CommitInRound", "PeerProgress.CommitSent", "PeerProgress.ConfirmedRound", "PeerProgress.Connected",
         "PeerProgress.InFlightSince", "PeerProgress.LastHeard", "PeerProgress.LineageId", "PeerProgress.Match", "PeerProgress.Mode", "PeerProgress.Next", "PeerProgress.OwesSince", "PeerProgress.Peer",
         "PeerProgress.Run", "PeerProgress.Snapshot", "PeerProgress.SnapshotAskedAt", "PeerProgress.Sleeps", "PeerProgress.SnapshotMovedAt", "PeerProgress._inFlight",
-        "PeerProgress.Missed",
+        "PeerProgress.AppliedJoint", "PeerProgress.IsOutOfService", "PeerProgress.Missed",
         "PreCandidateRole._granted", "PreCandidateRole._prospective", "PreCandidateRole._refused", "PreCandidateRole.justLostLeader",
         "PreCandidateRole._hasConsent",
         "RepairDesk._waiting",

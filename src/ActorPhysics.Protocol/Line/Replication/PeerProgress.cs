@@ -69,6 +69,12 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
     public (ReadRound Round, LogIndex Frontier) CommitInRound { get; set; }
     public LogIndex CommitHeard { get; set; }
 
+    /// <summary>It last said that it is halted or damaged, while the leader was not halted.</summary>
+    public bool IsOutOfService { get; set; }
+
+    /// <summary>The last joint configuration whose end need not wait for this peer to apply it.</summary>
+    public ConfigEpoch AppliedJoint { get; set; }
+
     /// <summary>It agreed to the silence that is on offer, or lasts.</summary>
     public bool Sleeps { get; set; }
 
@@ -218,6 +224,8 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
             CommitSent = CommitSent,
             CommitInRound = CommitInRound,
             CommitHeard = CommitHeard,
+            IsOutOfService = IsOutOfService,
+            AppliedJoint = AppliedJoint,
             Sleeps = Sleeps,
             Snapshot = Snapshot,
             Missed = Missed,
@@ -259,6 +267,8 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
         digest.Add(CommitInRound.Round.Value);
         digest.Add(CommitInRound.Frontier);
         digest.Add(CommitHeard);
+        digest.Add(IsOutOfService);
+        digest.Add(AppliedJoint.Value);
         digest.Add(Sleeps);
         digest.Add(Snapshot);
         digest.Add(ChunkUnderWay);

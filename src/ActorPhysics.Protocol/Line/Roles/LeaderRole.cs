@@ -337,6 +337,7 @@ internal sealed partial class LeaderRole : Role
         if (answer.Round > peer.ConfirmedRound && answer.Round <= _reads.Sent)
         {
             peer.ConfirmedRound = answer.Round;
+            _membership.NoteService(peer, answer, Roles.Applier.IsHalted);
             if (answer.Round >= peer.CommitInRound.Round)
             {
                 peer.CommitHeard = peer.CommitInRound.Frontier;
