@@ -70,8 +70,7 @@ internal sealed class MembershipDriver(ReplicaState state)
     {
         peer.IsOutOfService = answer.IsHalted && !isLeaderHalted;
 
-        // Earlier releases do not say how far they have applied.
-        bool hasApplied = answer.Applied >= state.Configurations.NewestFrom || answer.Applied == LogIndex.Zero;
+        bool hasApplied = answer.Applied >= state.Configurations.NewestFrom;
         if (state.Configuration.Stage == MembershipStage.Joint && (hasApplied || isLeaderHalted))
         {
             peer.AppliedJoint = state.Configuration.Epoch;

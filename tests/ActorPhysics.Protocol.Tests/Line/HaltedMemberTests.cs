@@ -19,6 +19,8 @@ public sealed class HaltedMemberTests
 
     private MembershipStage Stage => _leader.Line.Configurations.Newest.Stage;
 
+    private LogIndex End => _leader.Line.Status.Tail.Index;
+
     [Fact]
     public void A_change_that_would_leave_only_a_halted_voter_is_refused()
     {
@@ -49,14 +51,42 @@ public sealed class HaltedMemberTests
     public void A_change_under_way_waits_until_its_only_voter_works_again()
     {
         ChangeTo(2);
-        AnswerHeartbeat(isHalted: true);
+        AnswerHeartbeat(isHalted: true, applied: End);
         AcknowledgeAll();
         Assert.Equal(MembershipStage.Joint, Stage);
 
-        AnswerHeartbeat(isHalted: false);
+        AnswerHeartbeat(isHalted: false, applied: End);
         _leader.Fire(LineTimer.Heartbeat);
 
         Assert.Equal(MembershipStage.Settled, Stage);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_change_waits_until_its_only_voter_has_applied_the_joint_entry(ulong appliedAtFirst)
+    {
+        ChangeTo(2);
+        AnswerHeartbeat(isHalted: false, applied: new LogIndex(appliedAtFirst));
+        AcknowledgeAll();
+        Assert.Equal(MembershipStage.Joint, Stage);
+
+        AnswerHeartbeat(isHalted: false, applied: End);
+        _leader.Fire(LineTimer.Heartbeat);
+
+        Assert.Equal(MembershipStage.Settled, Stage);
+    }
+
+    [Fact]
+    public void A_halted_leader_does_not_wait_for_a_halted_voter()
+    {
+        _leader.Step(new ApplyHalted(_leader.Now, LogIndex.Zero));
+        ChangeTo(2);
+
+        AnswerHeartbeat(isHalted: true);
+        AcknowledgeAll();
+
+        Assert.Equal((MembershipStage.Settled, 1), (Stage, _leader.Line.Configurations.Newest.Members.Length));
     }
 
     private void ChangeTo(params ulong[] voters)
@@ -66,15 +96,16 @@ public sealed class HaltedMemberTests
         _leader.Step(new MembershipRequested(_leader.Now, new RequestToken(5, 5), _leader.Configuration.Epoch, target));
     }
 
-    private void AnswerHeartbeat(bool isHalted)
+    private void AnswerHeartbeat(bool isHalted, LogIndex applied = default)
     {
         _leader.Fire(LineTimer.Heartbeat);
-        _leader.Hear(new HeartbeatAnswer(_leader.From(2, Epoch), _leader.Sent.OfType<Heartbeat>().First().Round) { IsHalted = isHalted });
+        Heartbeat heartbeat = _leader.Sent.OfType<Heartbeat>().First();
+        _leader.Hear(new HeartbeatAnswer(_leader.From(2, Epoch), heartbeat.Round) { IsHalted = isHalted, Applied = applied });
     }
 
     private void AcknowledgeAll()
     {
-        LogIndex end = _leader.Line.Status.Tail.Index;
+        LogIndex end = End;
         _leader.Hear(new AppendAccepted(_leader.From(2, Epoch), end));
         _leader.Hear(new AppendAccepted(_leader.From(3, Epoch), end));
     }
