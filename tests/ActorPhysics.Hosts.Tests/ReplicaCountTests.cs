@@ -102,7 +102,9 @@ public sealed class ReplicaCountTests
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await UntilAsync(async () => (await cluster.RunAsync("health", "--strict")).ExitCode == 0 && await HasThreeConfigVotersAsync(client));
         await cluster.KillAsync(1);
-        Assert.Equal([3, 3], await MembersOfShardsAsync(new ControlClient(client)));
+
+        // The config group records a change after the shard has made it.
+        await UntilAsync(async () => (await MembersOfShardsAsync(new ControlClient(client))).SequenceEqual([3, 3]));
         Assert.Contains("value", await cluster.SucceedsAsync("get", "key", "--space", "orders"), StringComparison.Ordinal);
     }
 

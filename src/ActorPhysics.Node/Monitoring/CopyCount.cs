@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
@@ -36,7 +37,16 @@ internal static class CopyCount
         }
     }
 
-    private static int CopiesOf(GroupView group) => group.Leader!.Group.Configuration!.Members.Count(member => member.Role == MemberRole.Voter);
+    /// <summary>A joint configuration still needs a quorum of the old voters, so a new one does not count yet.</summary>
+    public static int CopiesIn(GroupConfiguration configuration)
+    {
+        QuorumSystem quorums = configuration is { Stage: MembershipStage.Joint, Quorums.Rule: JointRule joint }
+            ? QuorumSystem.Create(joint.Old, configuration.FailureModel)
+            : configuration.Quorums;
+        return quorums.Members.Count(configuration.MayLead);
+    }
+
+    private static int CopiesOf(GroupView group) => CopiesIn(group.Leader!.Group.Configuration!);
 
     private static HealthProblem? Judge(string subject, int copies, int wanted, int nodes, string command)
     {
