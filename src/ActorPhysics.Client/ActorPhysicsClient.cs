@@ -305,10 +305,12 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
 
     /// <summary>Asks a group about all keys of a range, on condition that it owns exactly that one.</summary>
     internal ValueTask<Reply<ReadOnlyMemory<byte>>> ReadShardAsync(
-        GroupId group, ReadOnlyMemory<byte> scope, ReadOnlyMemory<byte> query, ReadLevel level, TimeSpan timeout, CancellationToken cancellation)
+        GroupId group, ReadOnlyMemory<byte> scope, ReadOnlyMemory<byte> query, ReadLevel level, TimeSpan timeout, bool waitsOutOverload,
+        CancellationToken cancellation)
     {
         PendingRequest request = Prepare(RequestKind.Read, group, query, timeout);
         request.Scope = scope;
+        request.WaitsOutOverload = waitsOutOverload;
         request.ReadLevel = level;
         return _core.Submit(request, cancellation);
     }

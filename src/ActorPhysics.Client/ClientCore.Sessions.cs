@@ -184,7 +184,8 @@ internal sealed partial class ClientCore
 
     /// <summary>Whether the request is throttled. The client's own requests, patient ones and those that release locks are always sent.</summary>
     private static bool IsUsers(PendingRequest request) =>
-        request is { IsInternal: false, IsPatient: false } && (request.Kind == RequestKind.Read || (request.Kind == RequestKind.Command && request.CommandKind == CommandKind.User));
+        request is { IsInternal: false, WaitsOutOverload: false }
+        && (request.Kind == RequestKind.Read || (request.Kind == RequestKind.Command && request.CommandKind == CommandKind.User));
 
     /// <summary>
     /// Whether an overloaded node would not get the command anyway: it is held back before it has a number, or those that are would take the session's window from those

@@ -249,7 +249,7 @@ internal sealed class ResponseRules(ClientCore core)
     private OverloadedException? AskLater(PendingRequest request, in ClientResponse response)
     {
         TimeSpan advised = AdvisedBy(response);
-        if (++request.OverloadRetries > core.Options.MaxOverloadRetries && !request.IsPatient)
+        if (++request.OverloadRetries > core.Options.MaxOverloadRetries && !request.WaitsOutOverload)
         {
             return new OverloadedException(request.LastTrouble, advised);
         }

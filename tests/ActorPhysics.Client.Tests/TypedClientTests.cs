@@ -74,6 +74,35 @@ public class TypedClientTests
     }
 
     [Fact]
+    public async Task Only_a_patient_query_of_all_shards_waits_out_an_overload()
+    {
+        await using var space = new FakeSpace();
+        int refusalsLeft = 0;
+        space.Intercept = call => call.Group != FakeSpace.ConfigGroup && WriteTests.Answered(() =>
+        {
+            if (Interlocked.Decrement(ref refusalsLeft) >= 0)
+            {
+                call.Answer(ResponseOutcome.Overloaded, retryAfterMs: 1);
+            }
+            else
+            {
+                call.Succeed("7"u8);
+            }
+        });
+        await using ActorPhysicsClient client = await space.Cluster.ConnectAsync(options => options with { MaxOverloadRetries = 0 });
+        var keys = new MachineKeys<string, string>(FakeSpace.Name, SpaceKey.OfText, SpaceKey.OfText);
+
+        Assert.Equal([7, 7, 7], await QueryUnderOverloadAsync(isPatient: true));
+        await Assert.ThrowsAsync<OverloadedException>(() => QueryUnderOverloadAsync(isPatient: false));
+
+        Task<IReadOnlyList<int>> QueryUnderOverloadAsync(bool isPatient)
+        {
+            refusalsLeft = 6;
+            return new MachineSpaceClient<string, string, string, int>(client, keys, codecs: null, isPatient).QueryAllAsync("total").Soon();
+        }
+    }
+
+    [Fact]
     public async Task Key_value_operations_reach_the_machine_as_it_reads_them()
     {
         await using var cluster = new FakeCluster();

@@ -84,6 +84,13 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// </summary>
     public bool IsPatient;
 
+    /// <summary>Whether overload is retried until the deadline. A scan sets only this, since it must learn that a shard is gone.</summary>
+    public bool WaitsOutOverload
+    {
+        get => field || IsPatient;
+        set;
+    }
+
     /// <summary>From this size on, a payload or a result waits its turn, and smaller ones pass it.</summary>
     public const int LargeBytes = 4 * 1024;
 
@@ -282,6 +289,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         Cancellation = default;
         Registration = default;
         IsPatient = false;
+        WaitsOutOverload = false;
         Route = null;
         Connection = null;
         Attempts = 0;

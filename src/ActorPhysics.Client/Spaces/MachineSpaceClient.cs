@@ -19,7 +19,7 @@ public sealed class MachineSpaceClient<TCommand, TResult, TQuery, TAnswer>
 
     internal MachineSpaceClient(ActorPhysicsClient client, MachineKeys<TCommand, TQuery> keys, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs, bool isPatient)
     {
-        Space = new SpaceClient(client, keys.Space);
+        Space = new SpaceClient(client, keys.Space) { ScansWaitOutOverload = isPatient };
         _machine = new(new MachineChannel(client, group: default, Space.Route, isPatient), group: default, keys, codecs);
     }
 

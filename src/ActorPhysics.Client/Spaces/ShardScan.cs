@@ -8,7 +8,8 @@ namespace ActorPhysics.Client.Spaces;
 /// One query of all shards within a range. What a shard refuses, because its range is another one by now, is asked again by a newer map, and only that:
 /// in the end every point of the range was answered for exactly once.
 /// </summary>
-internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, ReadOnlyMemory<byte> query, ReadLevel level, TimeSpan timeout)
+internal sealed class ShardScan(
+    ActorPhysicsClient client, SpaceRoute space, ReadOnlyMemory<byte> query, ReadLevel level, TimeSpan timeout, bool waitsOutOverload)
 {
     private readonly TimeLimit _deadline = new(client.Options.Clock, timeout);
 
@@ -58,8 +59,9 @@ internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, Rea
     {
         try
         {
-            Reply<ReadOnlyMemory<byte>> reply =
-                await client.ReadShardAsync(part.Shard.Group, KeyScopeCodec.Encode(part.Shard.Range), query, level, Remaining, cancellation).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> reply = await client
+                .ReadShardAsync(part.Shard.Group, KeyScopeCodec.Encode(part.Shard.Range), query, level, Remaining, waitsOutOverload, cancellation)
+                .ConfigureAwait(false);
             return part with { Answer = new ShardAnswer(part.Range, part.Shard, reply) };
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.WrongShard or ResponseOutcome.NoSuchGroup)

@@ -31,6 +31,9 @@ public sealed class SpaceClient
 
     internal SpaceRoute Route { get; }
 
+    /// <summary>Whether <see cref="ReadShardsAsync"/> asks an overloaded node again until its timeout.</summary>
+    internal bool ScansWaitOutOverload { get; init; }
+
     /// <summary>Applies a command once, in the group that owns the key.</summary>
     /// <param name="key">The key that the command is about.</param>
     /// <param name="command">The state machine's command.</param>
@@ -73,7 +76,7 @@ public sealed class SpaceClient
     /// <returns>The answers in the order of their ranges, which together cover <paramref name="range"/> exactly once.</returns>
     public Task<IReadOnlyList<ShardAnswer>> ReadShardsAsync(
         KeyRange range, ReadOnlyMemory<byte> query, ReadLevel level = default, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        new ShardScan(_client, Route, query, level, timeout ?? _client.Options.RequestTimeout).RunAsync(range, cancellation);
+        new ShardScan(_client, Route, query, level, timeout ?? _client.Options.RequestTimeout, ScansWaitOutOverload).RunAsync(range, cancellation);
 }
 
 /// <summary>What one shard answered.</summary>

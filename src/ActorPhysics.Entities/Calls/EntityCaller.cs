@@ -34,7 +34,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     public ActorPhysicsClient Client => client;
 
-    public SpaceClient Space { get; } = new(client, EntityRequests.Name);
+    public SpaceClient Space { get; } = new(client, EntityRequests.Name) { ScansWaitOutOverload = true };
 
     public TransactionClient Transactions { get; } = client.TransactionsBy(new ClientTransactionCarrier(client, isPatient: true));
 
