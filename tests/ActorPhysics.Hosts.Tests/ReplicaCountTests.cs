@@ -101,6 +101,12 @@ public sealed class ReplicaCountTests
 
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await UntilAsync(async () => (await cluster.RunAsync("health", "--strict")).ExitCode == 0 && await HasThreeConfigVotersAsync(client));
+        foreach (var shard in (await new ControlClient(client).DescribeAsync("orders"))!.Groups)
+        {
+            var membership = new MembershipClient(client, shard.Configuration.Group);
+            Assert.Equal(3, (await membership.DescribeAsync()).Configuration.Quorums.Members.Length);
+        }
+
         await cluster.KillAsync(1);
 
         // The config group records a change after the shard has made it.
