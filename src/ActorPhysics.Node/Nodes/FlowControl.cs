@@ -226,7 +226,7 @@ internal sealed class FlowControl(NodeCore node, IRequestRunner runner) : ILoopW
         held.Window?.Leave(held);
         if (held is { IsRead: true, Bytes: 0 })
         {
-            held.Owner.ReturnReadSlot(wasLarge: answerBytes >= 16 * LargeBytes);
+            held.Owner.ReturnReadSlot(answerBytes);
         }
 
         RunSoon();

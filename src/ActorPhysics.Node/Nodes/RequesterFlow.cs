@@ -9,6 +9,9 @@ internal sealed class RequesterFlow(Requester requester, int windowBytes, FlowCo
     private const int InitialReads = 64;
     private const int MaxReads = 512;
 
+    // What the answers of the running reads should add up to at most.
+    private const int ReadBudgetBytes = 512 * 1024;
+
     private int _readLimit = InitialReads;
     private int _runningReads;
 
@@ -39,11 +42,12 @@ internal sealed class RequesterFlow(Requester requester, int windowBytes, FlowCo
 
     public void TakeReadSlot() => _runningReads++;
 
-    /// <summary>Many small reads may run at once. Large ones would keep the loop busy with answers that cannot be sent.</summary>
-    public void ReturnReadSlot(bool wasLarge)
+    /// <summary>Many small reads may run at once. As many larger ones would keep a leader from sending its heartbeats.</summary>
+    public void ReturnReadSlot(int answerBytes)
     {
         _runningReads = Math.Max(0, _runningReads - 1);
-        _readLimit = wasLarge ? Math.Max(MinReads, _readLimit / 2) : Math.Min(MaxReads, _readLimit + 1);
+        int fitting = Math.Clamp(ReadBudgetBytes / Math.Max(1, answerBytes), MinReads, MaxReads);
+        _readLimit = _readLimit < fitting ? _readLimit + 1 : Math.Max(fitting, _readLimit / 2);
     }
 
     /// <summary>Reads that take long must not hold up those for other keys and groups.</summary>
