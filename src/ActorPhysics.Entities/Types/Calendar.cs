@@ -30,7 +30,7 @@ internal static class Calendar
         {
             throw new ArgumentException(
                 $"This machine knows no time zone '{timeZone}'. A container may lack the package tzdata. "
-                + "With InvariantGlobalization, .NET knows only the names of its own operating system.",
+                + "Windows knows IANA names, and other systems know Windows names, only if you remove InvariantGlobalization from the project.",
                 nameof(timeZone),
                 fault);
         }
