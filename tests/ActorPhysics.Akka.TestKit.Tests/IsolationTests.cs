@@ -73,9 +73,9 @@ public sealed class IsolationTests : IDisposable
               groups = [ { id = 1, name = config, machine = config, members = [1, 2, 3] }, { id = 2, name = main, storage = disk, members = [2, 3] } ]
               config.group = 1
               spaces = [ { name = entities, machine = entities, storage = disk, sharding = hash, shards = 2, replicas = 3 } ]
-              store.dir = "{{PathOf("store")}}"
+              store.dir = {{Quoted.Hocon(PathOf("store"))}}
               persistence.journal = "actorphysics.wal"
-              wal.dir = "{{PathOf("log")}}"
+              wal.dir = {{Quoted.Hocon(PathOf("log"))}}
             }
             """);
 
@@ -105,7 +105,7 @@ public sealed class IsolationTests : IDisposable
     [Fact]
     public async Task A_node_that_runs_on_the_same_files_is_not_noticed()
     {
-        string hocon = $$"""actorphysics { persistence.journal = "actorphysics.wal", wal.dir = "{{PathOf("log")}}" }""";
+        string hocon = $$"""actorphysics { persistence.journal = "actorphysics.wal", wal.dir = {{Quoted.Hocon(PathOf("log"))}} }""";
         await using DiaryApp onDisk = await DiaryApp.StartWithAsync(_ => { }, hocon);
         await onDisk.Entities.WithTimeout(Eventually.Patience).Get<Diary>("anna").AskAsync(new Note("on disk"));
 

@@ -209,7 +209,7 @@ public sealed class AccessTests : IDisposable
     private X509Certificate2 Issue(string name, bool expired = false)
     {
         TlsOptions files = _certificates.Issue(name, [name], expired: expired);
-        return X509Certificate2.CreateFromPemFile(files.CertificatePath, files.KeyPath);
+        return CertificateMaker.Load(files);
     }
 
     private Task<ActorPhysicsClient> ConnectAsync(HostCluster cluster, string name) => ActorPhysicsClient.ConnectAsync(new ClientOptions

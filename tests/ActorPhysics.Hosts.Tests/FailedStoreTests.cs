@@ -15,7 +15,7 @@ public sealed class FailedStoreTests
     private static readonly GroupId Main = new(1);
     private static readonly TimeSpan Attempt = TimeSpan.FromMilliseconds(500);
 
-    [Theory]
+    [UnixTheory]
     [InlineData(Host.Standalone)]
     [InlineData(Host.SeveralLoops)]
     [InlineData(Host.Akka)]

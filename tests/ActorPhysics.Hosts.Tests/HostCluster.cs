@@ -225,6 +225,13 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
         TranscriptLogger.Transcripts.TryRemove(Folder, out _);
         await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
         await (_akka?.DisposeAsync() ?? ValueTask.CompletedTask);
+
+        // Windows deletes no open file, and a test may have kept a service's database in the folder.
+        if (Directory.Exists(Folder) && Directory.EnumerateFiles(Folder, "*.db").Any())
+        {
+            Microsoft.Data.Sqlite.SqliteConnection.ClearAllPools();
+        }
+
         await Standalone.DisposeAsync();
     }
 

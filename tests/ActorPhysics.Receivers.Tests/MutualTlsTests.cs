@@ -67,7 +67,7 @@ public sealed class MutualTlsTests : IDisposable
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.UseHttps(https =>
         {
-            https.ServerCertificate = X509Certificate2.CreateFromPemFile(own.CertificatePath, own.KeyPath);
+            https.ServerCertificate = CertificateMaker.Load(own);
             https.ClientCertificateMode = ClientCertificateMode.RequireCertificate;
             https.OnAuthenticate = (_, handshake) => handshake.CertificateChainPolicy = clients;
         })));

@@ -1,6 +1,6 @@
 namespace ActorPhysics.Testing;
 
-/// <summary>A test that needs a shell, signals or symbolic links.</summary>
+/// <summary>A test that needs a shell, signals or symbolic links, or that moves a folder with open files.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class UnixFactAttribute : FactAttribute
 {

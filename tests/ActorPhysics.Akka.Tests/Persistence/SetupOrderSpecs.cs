@@ -79,6 +79,7 @@ public sealed class SetupOrderSpecs : IDisposable
         await AssertRefusedAsync(Physics().And(On("a.db")));
 
         Assert.Equal(1, await CountAsync(Physics().And(On("b.db", "cluster.id = another"))));
+        SqliteConnection.ClearAllPools();
         File.Delete(DefaultFile);
         Assert.Equal(3, await CountAsync(Physics().And(On("a.db"))));
     }

@@ -4,12 +4,15 @@ namespace ActorPhysics.Entities.Tests.Scheduling;
 
 public sealed class CalendarTests
 {
+    // These tests run with InvariantGlobalization, under which Windows knows only its own names of time zones.
+    private static readonly string Berlin = OperatingSystem.IsWindows() ? "W. Europe Standard Time" : "Europe/Berlin";
+
     private readonly EntityTester<Alarm, AlarmState> _alarm = new(start: Utc(2030, 3, 29, 12));
 
     [Fact]
     public async Task A_cron_timer_follows_its_time_zone_through_the_change_to_summer_time()
     {
-        await _alarm.AskAsync(new Every("0 9 * * *", "Europe/Berlin"));
+        await _alarm.AskAsync(new Every("0 9 * * *", Berlin));
         await _alarm.AdvanceAsync(TimeSpan.FromDays(3));
 
         Assert.Equal([Utc(2030, 3, 30, 8), Utc(2030, 3, 31, 7), Utc(2030, 4, 1, 7)], _alarm.State!.Rang);
@@ -34,10 +37,10 @@ public sealed class CalendarTests
     {
         var context = new HandlerContext(new EntityTypes { AddsOnDemand = true }.Require(typeof(Alarm)), "a", _alarm.Now, true, new AlarmState());
 
-        context.SetCronTimer("first", "0 9 * * *", "Europe/Berlin", new Ring());
-        context.SetCronTimer("second", "0 9 * * *", "europe/berlin", new Ring());
+        context.SetCronTimer("first", "0 9 * * *", Berlin, new Ring());
+        context.SetCronTimer("second", "0 9 * * *", Berlin.ToLowerInvariant(), new Ring());
 
-        Assert.Equal(["Europe/Berlin", "Europe/Berlin"], context.Outcome.Timers.Select(timer => timer.Schedule.TimeZone));
+        Assert.Equal([Berlin, Berlin], context.Outcome.Timers.Select(timer => timer.Schedule.TimeZone));
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public sealed class HoconIncludeTests : IDisposable
 
         ConfigurationError error = ErrorOf("a = 1\ns { include required(file(\"none.conf\")) }");
 
-        Assert.Equal($"{At("main.conf", 2)}: s: the required file `{_folder.Path}/none.conf` does not exist", error.ToString());
+        Assert.Equal($"{At("main.conf", 2)}: s: the required file `{PathOf("none.conf")}` does not exist", error.ToString());
     }
 
     [Fact]
@@ -106,7 +106,9 @@ public sealed class HoconIncludeTests : IDisposable
     {
         _folder.Write("b.conf", new string(' ', (1024 * 1024) + 1));
 
-        Assert.Equal($"{At("main.conf", 2)}: the file `{_folder.Path}/b.conf` is larger than 1048576 bytes", ErrorOf("\ninclude \"b.conf\"").ToString());
+        ConfigurationError error = ErrorOf("\ninclude \"b.conf\"");
+
+        Assert.Equal($"{At("main.conf", 2)}: the file `{PathOf("b.conf")}` is larger than 1048576 bytes", error.ToString());
     }
 
     [Fact]
@@ -133,5 +135,7 @@ public sealed class HoconIncludeTests : IDisposable
 
     private ConfigurationError ErrorOf(string text) => Assert.Single(Assert.Throws<ConfigurationException>(() => Read(text)).Errors);
 
-    private SourceLocation At(string file, int line) => new(Path.Combine(_folder.Path, file), line);
+    private SourceLocation At(string file, int line) => new(PathOf(file), line);
+
+    private string PathOf(string file) => Path.Combine(_folder.Path, file);
 }

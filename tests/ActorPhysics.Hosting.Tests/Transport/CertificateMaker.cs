@@ -38,6 +38,13 @@ internal sealed class CertificateMaker : IDisposable
     /// <summary>A name as nodes of cluster 7 must prove it.</summary>
     public static string NameOf(ulong node) => $"node-{node}.0000000000000007";
 
+    /// <summary>Loads PEM files by way of PKCS #12, because TLS on Windows refuses a key that exists only in memory.</summary>
+    public static X509Certificate2 Load(TlsOptions files)
+    {
+        using var fromPem = X509Certificate2.CreateFromPemFile(files.CertificatePath, files.KeyPath);
+        return X509CertificateLoader.LoadPkcs12(fromPem.Export(X509ContentType.Pkcs12), password: null);
+    }
+
     /// <summary>Writes a certificate and its key and returns options that point to them.</summary>
     public TlsOptions Issue(string file, string[] dnsNames, string commonName = "somebody", bool expired = false, bool asPfx = false, Oid? onlyFor = null, DateTimeOffset? until = null)
     {

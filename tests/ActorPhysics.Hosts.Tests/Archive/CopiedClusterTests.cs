@@ -57,10 +57,8 @@ public sealed class CopiedClusterTests : IDisposable
         await UntilHealthSaysAsync(original, Refused);
 
         // The operator has a key, and the nodes have none.
-        CliResult takeOver = await CommandLine.ShellAsync(_folder.FullName, $"""
-            export ACTORPHYSICS_BACKUP_KEY_FILE='{new BackupKeyFiles(_folder.FullName).FileOf("own")}'
-            ap archive archive --take-over --nodes {original.AddressOf(1)}
-            """);
+        string key = $"ACTORPHYSICS_BACKUP_KEY_FILE={new BackupKeyFiles(_folder.FullName).FileOf("own")}";
+        CliResult takeOver = await CommandLine.RunWithEnvAsync(key, "archive", Archive, "--take-over", "--nodes", $"{original.AddressOf(1)}");
         Assert.True(takeOver.ExitCode == 0, takeOver.ToString());
         await original.UntilArchivedAsync();
         await UntilHealthSaysAsync(copy, Refused);

@@ -57,19 +57,23 @@ public sealed class EncryptedBackupTests : IDisposable
             await cluster.UntilArchivedAsync();
         }
 
-        CliResult result = await CommandLine.ShellAsync(_folder.FullName, $"""
-            ap backup plain --from archive
-            export ACTORPHYSICS_BACKUP_KEY_FILE='{_keys.FileOf("first")}'
-            ap backup secret --from archive
-            ap entities get wallet w0 --backup secret
-            """);
+        string plain = Path.Combine(_folder.FullName, "plain");
+        string secret = Path.Combine(_folder.FullName, "secret");
+        string key = $"ACTORPHYSICS_BACKUP_KEY_FILE={_keys.FileOf("first")}";
+        CliResult[] results =
+        [
+            await CommandLine.RunAsync("backup", plain, "--from", Archive),
+            await CommandLine.RunWithEnvAsync(key, "backup", secret, "--from", Archive),
+            await CommandLine.RunWithEnvAsync(key, "entities", "get", "wallet", "w0", "--backup", secret),
+        ];
 
-        Assert.True(result.ExitCode == 0 && result.Output.Contains("987654321", StringComparison.Ordinal), result.ToString());
-        Assert.Equal((true, false), (ShowsCents("plain"), ShowsCents("secret")));
-        CliResult keyless = await CommandLine.RunAsync("restore", Path.Combine(_folder.FullName, "secret"), "--verify");
+        Assert.All(results, result => Assert.True(result.ExitCode == 0, result.ToString()));
+        Assert.Contains("987654321", results[^1].Output, StringComparison.Ordinal);
+        Assert.Equal((true, false), (ShowsCents(plain), ShowsCents(secret)));
+        CliResult keyless = await CommandLine.RunAsync("restore", secret, "--verify");
         Assert.Contains("is encrypted with the key 'first'", keyless.FirstError, StringComparison.Ordinal);
 
-        bool ShowsCents(string file) => File.ReadAllBytes(Path.Combine(_folder.FullName, file)).AsSpan().IndexOf("987654321"u8) >= 0;
+        static bool ShowsCents(string file) => File.ReadAllBytes(file).AsSpan().IndexOf("987654321"u8) >= 0;
     }
 
     private static async Task StartWithAsync(HostCluster cluster, string? keyFile)

@@ -142,6 +142,6 @@ public sealed class DashboardAccessTests : IDisposable
     private X509Certificate2 Issue(string name)
     {
         TlsOptions files = _certificates.Issue(name, [name]);
-        return X509Certificate2.CreateFromPemFile(files.CertificatePath, files.KeyPath);
+        return CertificateMaker.Load(files);
     }
 }

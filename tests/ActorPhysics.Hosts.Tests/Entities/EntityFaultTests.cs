@@ -93,8 +93,9 @@ public sealed class EntityFaultTests
 
         BackupFile.Restore(file, folder);
         string settings = await File.ReadAllTextAsync(BackupFile.SettingsIn(folder)!) + "\nactorphysics.group-defaults.members = [1]";
+        string database = $"Data Source=\"{Path.Combine(old.Folder, "shop.db")}\"";
         using IHost restored = await new HostBuilder().ConfigureServices(services => services.AddEntityClient().AddAkka("shop", akka => akka.AddHocon(settings, HoconAddMode.Prepend)
-            .WithActorPhysics(physics => physics.AddEntity<Wallet>("wallet").ConnectionString = $"Data Source=\"{Path.Combine(folder, "shop.db")}\""))).StartAsync();
+            .WithActorPhysics(physics => physics.AddEntity<Wallet>("wallet").ConnectionString = database))).StartAsync();
         EntityClient entities = restored.Services.GetRequiredService<EntityClient>().WithTimeout(TimeSpan.FromMinutes(2));
 
         Assert.Equal(1, await entities.Get<Wallet>("a").AskAsync(new Add(1), "first"));

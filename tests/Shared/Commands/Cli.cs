@@ -4,9 +4,13 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
-/// <summary>What a run of the command said, and how it ended.</summary>
+/// <summary>What a run of the command said, and how it ended. Its lines end with a line feed on every system.</summary>
 internal sealed record CliResult(int ExitCode, string Output, string Errors)
 {
+    public string Output { get; } = Output.Replace(Environment.NewLine, "\n", StringComparison.Ordinal);
+
+    public string Errors { get; } = Errors.Replace(Environment.NewLine, "\n", StringComparison.Ordinal);
+
     public string FirstError => Errors.Split('\n')[0];
 
     public override string ToString() => $"exit code {ExitCode}\n{Output}{Errors}";
@@ -31,6 +35,9 @@ internal static class Cli
             ? InProcessCommand.RunAsync(patience, arguments)
             : RunAsync(Program, patience, arguments);
 
+    /// <summary>Runs a command in a process that has one more variable, given as <c>NAME=VALUE</c>.</summary>
+    public static Task<CliResult> RunWithEnvAsync(string variable, params string[] arguments) => RunAsync(Program, Patience, arguments, variable);
+
     /// <summary>Runs a shell script in a folder, for tests of pipes and raw bytes. The script calls the program as <c>ap</c>.</summary>
     public static Task<CliResult> ShellAsync(string folder, string script) =>
         RunAsync("/bin/sh", Patience, ["-ec", $"cd \"$1\"; ap() {{ \"$0\" \"$@\"; }}; {script}", Program, folder]);
@@ -40,9 +47,9 @@ internal static class Cli
 
     public static Process StartThrough(string[] launcher, string[] arguments) => Launch(launcher[0], [.. launcher[1..], Program, .. arguments]);
 
-    public static async Task<CliResult> RunAsync(string program, TimeSpan patience, string[] arguments)
+    public static async Task<CliResult> RunAsync(string program, TimeSpan patience, string[] arguments, string? variable = null)
     {
-        using Process process = Launch(program, arguments);
+        using Process process = Launch(program, arguments, variable);
         process.StandardInput.Close();
         Task<string> output = process.StandardOutput.ReadToEndAsync();
         Task<string> errors = process.StandardError.ReadToEndAsync();

@@ -101,6 +101,7 @@ public sealed class Books : IAsyncLifetime
             await ((IAsyncDisposable)host).DisposeAsync();
         }
 
+        Microsoft.Data.Sqlite.SqliteConnection.ClearAllPools();
         _folder.Delete(recursive: true);
     }
 
