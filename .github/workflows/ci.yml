@@ -35,6 +35,21 @@ jobs:
           dotnet-version: 10.0.x
       - run: .ci/run
 
+  # What a newcomer runs: only the SDK is installed, and on Linux and macOS the user is not root.
+  quick:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - run: dotnet test ActorPhysics.sln
+
   bank:
     strategy:
       fail-fast: false
