@@ -16,12 +16,19 @@ using Microsoft.Data.Sqlite;
 namespace ActorPhysics.Akka.Testing;
 
 /// <summary>
-/// Actor systems in this process that talk over loopback sockets, each with its own SQLite file in a temporary folder. Disposing the cluster terminates the
-/// systems and deletes the folder. It works with any test framework.
+/// Actor systems in this process that talk over loopback sockets, each with its own data in a temporary folder. Disposing the cluster
+/// terminates the systems and deletes the folder. It works with any test framework.
 /// </summary>
 public class TestCluster : IAsyncDisposable
 {
     private const string Adapters = "akka.remote.dot-netty.tcp.applied-adapters";
+    private const string DirectLinkSettings = """actorphysics.node { client-address = "127.0.0.1:0", direct-link = on }""";
+
+    private const string WalSettings = """
+        actorphysics.persistence.journal = "actorphysics.wal"
+        actorphysics.wal { segment-bytes = 8 MiB, disk-reserve-bytes = 1 MiB }
+        """;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly TestClusterOptions _options;
@@ -30,13 +37,18 @@ public class TestCluster : IAsyncDisposable
     private readonly ConcurrentDictionary<int, ActorSystem> _running = [];
     private readonly ConcurrentBag<ActorSystem> _created = [];
     private ImmutableArray<int> _ports;
-    private ImmutableHashSet<int> _isolated = [];
+    private volatile ImmutableHashSet<int> _isolated = [];
 
     /// <summary>For fixtures that derive from this class. They call <see cref="StartInitialNodesAsync"/> next.</summary>
     protected TestCluster(TestClusterOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Nodes, 1);
+        if (!Enum.IsDefined(options.Journal))
+        {
+            throw new ArgumentException("Journal must be Sql or Wal.", nameof(options));
+        }
+
         _options = options;
         _ports = [.. LoopbackPorts.Find(options.Nodes)];
         _folder = Directory.CreateTempSubdirectory("actorphysics-akka-").FullName;
@@ -56,7 +68,7 @@ public class TestCluster : IAsyncDisposable
         return cluster;
     }
 
-    /// <summary>The path of a node's SQLite file.</summary>
+    /// <summary>The path of a node's SQLite file. A write-ahead log is in the folder with this path and the suffix <c>-log</c>.</summary>
     public string DatabaseOf(int node) => Path.Combine(_folder, $"node-{node}.db");
 
     /// <summary>The Akka.Remote address of a node. A restart keeps it.</summary>
@@ -95,6 +107,7 @@ public class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Starts a second system with a node's id and database on another port, as an orchestrator does that wrongly takes the node for dead.</summary>
+    /// <remarks>A write-ahead log admits only one system, so there the start fails while the node runs.</remarks>
     public async Task<ActorSystem> StartDuplicateAsync(int node)
     {
         CheckExists(node);
@@ -200,12 +213,18 @@ public class TestCluster : IAsyncDisposable
         return new Address(string.Join('.', adapters.Prepend("akka").Append(transport)), _options.Name, "127.0.0.1", port);
     }
 
+    private bool AreSeparated(int node, int other)
+    {
+        ImmutableHashSet<int> isolated = _isolated;
+        return isolated.Contains(node) != isolated.Contains(other);
+    }
+
     private async Task SetPartitionLinksAsync(ThrottleMode mode)
     {
         foreach ((int node, ActorSystem system) in _running)
         {
             RemoteTransport transport = ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport;
-            foreach (int other in Enumerable.Range(1, _ports.Length).Where(other => _isolated.Contains(other) != _isolated.Contains(node)))
+            foreach (int other in Enumerable.Range(1, _ports.Length).Where(other => AreSeparated(node, other)))
             {
                 var command = new SetThrottle(AddressOf(other), ThrottleTransportAdapter.Direction.Both, mode);
                 if (!await transport.ManagementCommand(command).ConfigureAwait(false))
@@ -236,6 +255,8 @@ public class TestCluster : IAsyncDisposable
                 election-timeout { min = 300 ms, max = 600 ms }
               }
             }
+            {{(_options.Journal == PhysicsJournalKind.Wal ? WalSettings : "")}}
+            {{(_options.DirectLink ? DirectLinkSettings : "")}}
             akka {
               loglevel = WARNING
               actor.provider = cluster
@@ -258,7 +279,9 @@ public class TestCluster : IAsyncDisposable
             """;
         ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(own.WithFallback(defaults)).WithActorPhysics(
             machines => _options.Machines?.Invoke(node, machines), effects => _options.Effects?.Invoke(node, effects));
-        setup.Get<PhysicsSetup>().Value.Time = _options.Clocks(node);
+        PhysicsSetup physics = setup.Get<PhysicsSetup>().Value;
+        physics.Time = _options.Clocks(node);
+        physics.AvoidsDirectLink = peer => AreSeparated(node, (int)peer.Value);
         ActorSystem system = ActorSystem.Create(_options.Name, setup);
         _created.Add(system);
         return system;

@@ -13,6 +13,12 @@ public sealed record TestClusterOptions
     /// <summary>The name of the actor systems, and the cluster id.</summary>
     public string Name { get; init; } = "specs";
 
+    /// <summary>Where the nodes keep their logs: in SQLite by default. A service from the template uses the write-ahead log.</summary>
+    public PhysicsJournalKind Journal { get; init; } = PhysicsJournalKind.Sql;
+
+    /// <summary>Whether the nodes replicate over their client ports, as a service from the template does, or over Akka.Remote alone.</summary>
+    public bool DirectLink { get; init; }
+
     /// <summary>HOCON for all nodes. It overrides the kit's defaults, which include a key-value group <c>main</c> on the initial nodes.</summary>
     public Config Config { get; init; } = Config.Empty;
 

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Monitoring;
 using Akka.Actor;
@@ -19,6 +20,9 @@ public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers
 
     /// <summary>The clocks of the machine. Tests give each node its own.</summary>
     internal TimeProvider Time { get; set; } = TimeProvider.System;
+
+    /// <summary>Names the peers whose messages must go through Akka.Remote for now, where the test kit's partition drops them.</summary>
+    internal Func<NodeId, bool>? AvoidsDirectLink { get; set; }
 
     /// <summary>The node is a test's. It ignores data that lies on disk, and its time of day may stand still.</summary>
     internal bool IsInMemory { get; init; }

@@ -28,15 +28,20 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
     private readonly TcpEndpoint _endpoint;
     private readonly NodeRoster _roster;
     private readonly LinkMonitor _monitor;
+    private readonly PhysicsSetup _setup;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<NodeId, Announced> _announced = [];
     private readonly ConcurrentDictionary<NodeId, ProcessRun> _connected = [];
     private readonly ConcurrentQueue<(NodeId Node, Announced Peer, PeerBatch Batch, byte[][] Rented)> _outgoing = new();
 
     /// <summary>Create it before the endpoint listens.</summary>
-    public DirectLink(TcpEndpoint endpoint, NodeRoster roster, LinkMonitor monitor, ILoggingAdapter log)
+    public DirectLink(TcpEndpoint endpoint, NodeRoster roster, LinkMonitor monitor, PhysicsSetup setup, ILoggingAdapter log)
     {
-        (_endpoint, _roster, _monitor, _log) = (endpoint, roster, monitor, log);
+        _endpoint = endpoint;
+        _roster = roster;
+        _monitor = monitor;
+        _setup = setup;
+        _log = log;
         endpoint.Peers.LongestSilence = LongestSilence;
         endpoint.Peers.UnknownPeerHint = " This is normal for a moment after a start, until they have met through Akka.Remote.";
         endpoint.Peers.Handle(FrameKind.AkkaBatch, this);
@@ -72,6 +77,11 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
     /// <param name="rented">Pooled arrays of the batch, which go back once the link has copied them.</param>
     public bool TryAdd(NodeId node, PeerBatch batch, List<byte[]> rented)
     {
+        if (_setup.AvoidsDirectLink?.Invoke(node) == true)
+        {
+            return false;
+        }
+
         // A node that has moved is where the roster says, even before it has announced itself.
         if (FindConnected(node) is not { } peer || !peer.Actor.Equals(_roster.ActorOf(node)))
         {

@@ -328,7 +328,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         if (options.Node.ClientAddress is { } address)
         {
             _gateway = new ClientGateway(_core, _loop, _clientAddresses);
-            _outbox.Link = _settings.HasDirectLink ? new DirectLink(_gateway.Endpoint, _roster, _links, _log) : null;
+            _outbox.Link = _settings.HasDirectLink ? new DirectLink(_gateway.Endpoint, _roster, _links, _setup, _log) : null;
             _gateway.Listen(address, _settings.HasDirectLink);
         }
 

@@ -31,6 +31,10 @@ public sealed class AccountTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
         {
+#if (!sql)
+            Journal = PhysicsJournalKind.Wal,
+#endif
+            DirectLink = true,
             Config = "actorphysics { groups = [ { id = 1, name = config, machine = config, members = [1, 2, 3] } ], config.group = 1 }",
             Machines = (node, machines) => machines.AddEntity<Account>("account"),
         });

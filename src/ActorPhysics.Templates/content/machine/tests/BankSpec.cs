@@ -9,6 +9,10 @@ public sealed class BankSpec
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
         {
+#if (!sql)
+            Journal = PhysicsJournalKind.Wal,
+#endif
+            DirectLink = true,
             Config = "actorphysics.groups = [ { id = 1, name = bank, machine = bank, members = [1, 2, 3] } ]",
             Machines = (node, machines) => machines.Add("bank", () => new Bank()),
         });
