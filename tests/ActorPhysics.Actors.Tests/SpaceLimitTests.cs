@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Actors.Tests;
 
@@ -17,6 +18,7 @@ public sealed class SpaceLimitTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Splitting_stops_at_1048576_shards()
     {
         const int Limit = 1_048_576;

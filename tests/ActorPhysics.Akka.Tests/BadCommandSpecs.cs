@@ -2,12 +2,14 @@ using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
 
 namespace ActorPhysics.Akka.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class BadCommandSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

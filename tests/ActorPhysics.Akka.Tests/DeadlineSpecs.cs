@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
@@ -7,6 +8,7 @@ using Akka.Actor;
 namespace ActorPhysics.Akka.Tests;
 
 /// <summary>Every operation is answered, and is tried for as long as its caller waits.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DeadlineSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

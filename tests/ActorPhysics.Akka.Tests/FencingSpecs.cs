@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Akka.Tests;
 /// one from answering is the journal alone.
 /// </summary>
 [Trait("Pitfall", "67")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class FencingSpecs
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);

@@ -13,6 +13,7 @@ using Akka.TestKit.Xunit2;
 namespace ActorPhysics.Akka.Tests;
 
 /// <summary>One group of three actor systems: it elects, writes, reads, and goes on when one of them dies.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class GroupSpecs
 {
     [Fact]

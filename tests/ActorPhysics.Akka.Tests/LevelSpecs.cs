@@ -1,9 +1,11 @@
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Client;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Akka.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LevelSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -6,11 +6,13 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Akka.Actor;
 
 namespace ActorPhysics.Akka.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeClientSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);

@@ -14,6 +14,7 @@ namespace ActorPhysics.Akka.Tests;
 
 /// <summary>What state machines want done in the outside world leaves the cluster, whoever leads.</summary>
 [Trait("Seed", "5.5")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OutboxSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

@@ -1,12 +1,14 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit.Xunit2;
 
 namespace ActorPhysics.Akka.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OverloadSpecs
 {
     [Fact]

@@ -1,8 +1,10 @@
 using ActorPhysics.Akka.Groups;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Akka.Tests;
 
 /// <summary>The transport's own throttle swallows everything between some of the systems, without a connection being lost.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PartitionSpecs
 {
     [Fact]

@@ -24,6 +24,7 @@ internal sealed class PhysicsCluster(TestClusterOptions options) : TestCluster(o
     /// <param name="clients">How many of the nodes, the last ones, take no replicas of spaces.</param>
     public static async Task<PhysicsCluster> StartAsync(int nodes, string settings = "", Action<int, EffectDeliverers>? deliverers = null, int clients = 0)
     {
+        QuickLevelGuardAttribute.RefusePrivateCluster();
         PhysicsCluster cluster = null!;
         cluster = new PhysicsCluster(new TestClusterOptions
         {

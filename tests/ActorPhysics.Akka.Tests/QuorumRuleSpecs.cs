@@ -5,6 +5,7 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Testing;
 using Akka.TestKit.Xunit2;
 using Microsoft.Data.Sqlite;
 
@@ -22,6 +23,7 @@ public sealed class QuorumRuleSpecs
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_new_group_runs_with_its_weights_and_refuses_to_start_without_them()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3, Weighted);
@@ -39,6 +41,7 @@ public sealed class QuorumRuleSpecs
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_group_keeps_its_rule_after_its_log_is_trimmed()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(
@@ -59,6 +62,7 @@ public sealed class QuorumRuleSpecs
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task An_existing_group_keeps_its_majorities_also_on_a_node_that_lost_its_disk()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3);
@@ -85,6 +89,7 @@ public sealed class QuorumRuleSpecs
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_new_group_has_its_failure_model()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, "actorphysics.group-defaults.failure-model = crash-stop");

@@ -1,8 +1,10 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Akka.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SerializationSpecs
 {
     [Fact]

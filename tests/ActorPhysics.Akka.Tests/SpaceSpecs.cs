@@ -5,6 +5,7 @@ using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
@@ -14,6 +15,7 @@ using Akka.Cluster.Sharding;
 namespace ActorPhysics.Akka.Tests;
 
 /// <summary>A space of several shards, founded by the config group; its keys are reached through a node's own actor and through Cluster Sharding.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SpaceSpecs
 {
     internal const string Settings = """

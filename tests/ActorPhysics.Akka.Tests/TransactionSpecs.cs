@@ -6,6 +6,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
@@ -16,6 +17,7 @@ namespace ActorPhysics.Akka.Tests;
 
 /// <summary>Transactions over the groups of a space that live in actor systems.</summary>
 [Trait("Seed", "5.5")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class TransactionSpecs
 {
     private const string Settings = SpaceSpecs.Settings + "\nactorphysics.transactions.in-doubt-after = 200 ms";

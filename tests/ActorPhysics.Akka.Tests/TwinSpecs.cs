@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Akka.Tests;
 
 /// <summary>Two actor systems that believe to be one node, on one journal database, in a cluster of three: the later one takes part, and the older one in nothing any more.</summary>
 [Trait("Pitfall", "67")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class TwinSpecs
 {
     private const string Settings = """

@@ -5,6 +5,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>Recorded histories, judged by the command.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CheckCommandTests : IDisposable
 {
     private const string Fresh = """

@@ -1,8 +1,10 @@
 using System.Text.Json;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>Histories of transactions, sessions and replicas, judged by the command.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CheckTransactionsTests : IDisposable
 {
     private const string TwoWithdrawals = """

@@ -97,6 +97,7 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_command_connects_again_when_its_first_handshake_times_out()
     {
         using var proxy = new TcpListener(IPAddress.Loopback, 0);
@@ -138,6 +139,7 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     [Theory]
     [InlineData("write")]
     [InlineData("read")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_bench_measures_and_reports(string kind)
     {
         (CliResult bench, _) = await BenchAsync(500, kind, "--clients", "8", "--warm-up-seconds", "0.1", "--value-bytes", "64", "--keys", "100", "--json");
@@ -152,6 +154,7 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_paced_bench_of_a_profile_accounts_for_every_request_that_was_due()
     {
         (CliResult bench, int windowMs) = await BenchAsync(1000, "--profile", "ycsb-f", "--rate", "100", "--clients", "4", "--warmup", "0.1", "--value-bytes", "64", "--keys", "50", "--json");

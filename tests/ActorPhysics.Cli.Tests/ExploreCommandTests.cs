@@ -3,6 +3,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>A search says how far it came, and ends with the exit code that its help promises.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ExploreCommandTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>The command as shell scripts use it. The response file <c>at</c> holds the option <c>--nodes</c>.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ScriptingTests(RunningNodes running) : IClassFixture<RunningNodes>
 {
     private readonly string _folder = Path.GetDirectoryName(running.Cluster.Write("at", $"--nodes {running.Cluster.Nodes} --timeout 50"))!;

@@ -1,4 +1,5 @@
 using ActorPhysics.Client.Tests.Fakes;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Tests;
@@ -12,6 +13,7 @@ public class ExactlyOnceTests
     [InlineData(3)]
     [InlineData(4)]
     [Trait("Pitfall", "40")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Every_command_is_applied_once_and_every_caller_gets_its_own_first_result(int seed)
     {
         const int Callers = 24;

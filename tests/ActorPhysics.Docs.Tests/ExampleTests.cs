@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using ActorPhysics.Analyzers;
+using ActorPhysics.Testing;
 using Markdig.Syntax;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
@@ -36,6 +37,7 @@ public sealed class ExampleTests
 
     [Theory]
     [MemberData(nameof(PagesWithCode))]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void The_code_of_a_page_compiles(string page)
     {
         ILookup<bool, SyntaxTree> byStatements = Blocks(page).ToLookup(block => block.GetRoot().ChildNodes().OfType<GlobalStatementSyntax>().Any());
@@ -49,6 +51,7 @@ public sealed class ExampleTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_machines_of_the_pages_and_the_template_keep_the_rules()
     {
         foreach (string page in Pages.All.Where(page => Blocks(page).Any(block => block.ToString().Contains("StateMachine", StringComparison.Ordinal))))
@@ -59,6 +62,7 @@ public sealed class ExampleTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_entities_of_the_pages_and_the_template_keep_the_rules()
     {
         string[] template = ["Account.cs", "Program.cs", "tests/AccountTests.cs"];

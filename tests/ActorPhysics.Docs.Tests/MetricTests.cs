@@ -3,12 +3,14 @@ using System.Diagnostics.Metrics;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using Markdig.Extensions.Tables;
 using Markdig.Syntax;
 using Markdig.Syntax.Inlines;
 
 namespace ActorPhysics.Docs.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MetricTests
 {
     private const string Prefix = "actorphysics_";

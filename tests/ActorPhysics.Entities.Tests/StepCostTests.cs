@@ -10,6 +10,7 @@ using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -48,6 +49,7 @@ public sealed class StepCostTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void The_many_timers_of_one_entity_go_in_steps(bool erases)
     {
         foreach (int[] names in Enumerable.Range(0, Entities).Chunk(200))
@@ -104,6 +106,7 @@ public sealed class StepCostTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_list_passes_deleted_entities_in_steps()
     {
         CommitEach(() => new Outcome { Deleted = true, Origin = new Origin { Caller = 1, Sequence = 1, SentAt = TestShard.Start } });
@@ -124,6 +127,7 @@ public sealed class StepCostTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_split_and_a_merge_go_in_steps()
     {
         TestShard other = TestHandoff.NewShard(group: 2, range: null);

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Entities.Tests;
 
@@ -20,6 +21,7 @@ public sealed class TimedTableTests
     [InlineData(0)]
     [InlineData(3)]
     [InlineData(40)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Keys_leave_in_order_whether_they_are_on_disk_or_wait_for_it(int disorder)
     {
         var random = new Random(disorder);

@@ -23,6 +23,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class AccessTests : IDisposable
 {
     private const string Pattern = "node-{node}.test";

@@ -6,6 +6,7 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class AddressChangeTests
 {
     private static readonly int[] Nodes = [1, 2, 3];

@@ -3,11 +3,13 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>The command line administers both hosts alike.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class AdminTests
 {
     [Theory]

@@ -32,12 +32,14 @@ public sealed class AkkaLoopsTests
     }
 
     [Theory]
-    [InlineData("actorphysics.journal")]
-    [InlineData("actorphysics.wal")]
-    public async Task Every_write_counts_once_through_a_split_a_backup_and_restarts_with_other_numbers_of_loops(string journal)
+    [InlineData(Host.AkkaSql)]
+    [InlineData(Host.Akka)]
+    public async Task Every_write_counts_once_through_a_split_a_backup_and_restarts_with_other_numbers_of_loops(Host host)
     {
-        string settings = $"snapshots.every-entries = 64, persistence.journal = \"{journal}\", wal {{ segment-bytes = 8 MiB, disk-reserve-bytes = 0 }}";
-        await using HostCluster cluster = await new HostCluster(Host.Akka, settings: settings) { Overrides = node => $"actorphysics.node.loops = {4 - node}" }.StartAsync();
+        await using HostCluster cluster = await new HostCluster(host, settings: "snapshots.every-entries = 64")
+        {
+            Overrides = node => $"actorphysics.node.loops = {4 - node}",
+        }.StartAsync();
         await cluster.UntilRegisteredAsync();
         await cluster.SucceedsAsync("spaces", "create", "counts", "--shards", "3");
         var counts = new KvSpaceClient(cluster.SystemOf(1).GetActorPhysics().Client, "counts");

@@ -7,11 +7,13 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Receivers;
 using ActorPhysics.Samples.Banking;
+using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>The sample bank is backed up under load, loses all its folders, and is restored on the other host.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class BankBackupTests : IDisposable
 {
     private static readonly string[] Accounts = [.. Enumerable.Range(0, 16).Select(number => $"{number}")];

@@ -4,6 +4,7 @@ using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosts.Tests.Plugins;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Akka.Actor;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
@@ -11,6 +12,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>The buffers are far smaller than the bursts, and the clients report the first refusal.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class BurstTests
 {
     private const string SmallBuffers = """

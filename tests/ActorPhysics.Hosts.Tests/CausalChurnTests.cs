@@ -3,11 +3,13 @@ using System.Globalization;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Hosts.Tests;
 
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CausalChurnTests(ITestOutputHelper output)
 {
     private const string Variable = "ACTORPHYSICS_CHURN";

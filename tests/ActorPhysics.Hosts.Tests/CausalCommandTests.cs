@@ -3,9 +3,11 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CausalCommandTests
 {
     [Fact]

@@ -9,11 +9,13 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Testing;
 using Akka.Event;
 using static ActorPhysics.Hosts.Tests.HostCluster;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CausalSpaceTests
 {
     private const string Space = "carts";
@@ -21,6 +23,7 @@ public sealed class CausalSpaceTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task A_replica_serves_alone_and_its_updates_outlive_its_removal(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host).StartAsync();
@@ -79,6 +82,7 @@ public sealed class CausalSpaceTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task A_space_survives_a_restore_and_a_move_to_another_node_until_it_is_deleted(Host host)
     {
         await using HostCluster old = await new HostCluster(Host.Standalone, nodes: 1, $"spaces = [{{ name = {Space}, mode = causal, replicas = 1 }}]").StartAsync();

@@ -23,6 +23,7 @@ public sealed class CertificateLifeTests : IDisposable
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_client_loses_its_connection_when_its_certificate_expires_and_comes_back_with_renewed_files(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, TlsSettings()).StartAsync();

@@ -8,6 +8,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
@@ -15,6 +16,7 @@ namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>The client gets the same service from both hosts.</summary>
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ClientTests
 {
     private static readonly GroupId Main = new(1);

@@ -1,12 +1,14 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>Requests that read the state outside the replica's actor.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DamagedStoreTests
 {
     private static readonly GroupId Main = new(1);

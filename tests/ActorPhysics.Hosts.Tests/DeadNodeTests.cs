@@ -2,13 +2,16 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DeadNodeTests
 {
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task A_client_outlives_its_only_configured_node(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host).StartAsync();
@@ -29,6 +32,7 @@ public sealed class DeadNodeTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task A_space_that_is_created_just_after_two_nodes_died_serves(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 5).StartAsync();

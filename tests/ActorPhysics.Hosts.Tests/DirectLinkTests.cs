@@ -13,7 +13,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
-/// <summary>With two nodes, every write needs both. The TestKit's partitions cut only Akka.Remote.</summary>
+/// <summary>With two nodes, every write needs both.</summary>
 [Collection(nameof(Alone))]
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DirectLinkTests : IDisposable
@@ -53,7 +53,7 @@ public sealed class DirectLinkTests : IDisposable
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Linked_nodes_split_a_shard_replace_a_lost_disk_and_take_a_backup()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Akka, settings: "node.direct-link = on").StartAsync();
+        await using HostCluster cluster = await new HostCluster(Host.Akka).StartAsync();
         await cluster.UntilRegisteredAsync();
         await UntilLinksToThirdAsync(1);
         await cluster.SucceedsAsync("spaces", "create", "names", "--ordered");
@@ -100,6 +100,12 @@ public sealed class DirectLinkTests : IDisposable
     private static async Task<bool> WritesWithoutRemotingAsync(TestCluster cluster)
     {
         await WriteAsync(cluster, CommandLine.Patience);
+        foreach (int node in cluster.Running)
+        {
+            // The partition then cuts only Akka.Remote.
+            cluster[node].Settings.Setup.Get<PhysicsSetup>().Value.AvoidsDirectLink = null;
+        }
+
         await cluster.PartitionAsync(1);
         Exception? failure = await Record.ExceptionAsync(() => WriteAsync(cluster, TimeSpan.FromSeconds(2)));
         await cluster.HealAsync();

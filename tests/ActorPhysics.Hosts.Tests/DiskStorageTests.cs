@@ -5,11 +5,13 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DiskStorageTests
 {
     private static readonly GroupId Main = new(1);
@@ -17,6 +19,7 @@ public sealed class DiskStorageTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     [InlineData(Host.SeveralLoops)]
     public async Task A_space_on_disk_is_split_written_in_a_transaction_merged_backed_up_and_read_at_a_moment(Host host)
     {
@@ -53,6 +56,7 @@ public sealed class DiskStorageTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task A_replica_behind_the_log_gets_a_checkpoint_that_can_be_recovered_from_and_verified(Host host)
     {
         await using var cluster = new HostCluster(host, settings: "group-defaults.storage = disk, snapshots { every-log-bytes = 16 KiB, chunk-bytes = 4 KiB }");
@@ -80,7 +84,7 @@ public sealed class DiskStorageTests
         await cluster.KillAsync(3);
         string data = cluster.DataOf(3);
         Assert.Equal(0, (await CommandLine.RunAsync("verify", data)).ExitCode);
-        foreach (string table in Directory.GetFiles(host == Host.Akka ? $"{data}-store" : data, "*.sst", SearchOption.AllDirectories))
+        foreach (string table in Directory.GetFiles(host == Host.AkkaSql ? $"{data}-store" : data, "*.sst", SearchOption.AllDirectories))
         {
             await File.WriteAllBytesAsync(table, new byte[new FileInfo(table).Length]);
         }

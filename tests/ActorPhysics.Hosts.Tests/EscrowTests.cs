@@ -4,10 +4,12 @@ using ActorPhysics.Client.Escrow;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Crdts;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EscrowTests
 {
     private const string Settings = """

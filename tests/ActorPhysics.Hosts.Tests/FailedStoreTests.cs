@@ -8,6 +8,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>What follows when a replica fails: it is reopened, or the node asks for a restart, or it waits for an operator.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class FailedStoreTests
 {
     private const string OnDisk = "group-defaults.storage = disk, snapshots.every-log-bytes = 16 KiB";

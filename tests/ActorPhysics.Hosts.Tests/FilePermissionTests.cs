@@ -4,10 +4,12 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class FilePermissionTests
 {
     [UnixTheory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task No_other_user_can_read_a_file_with_the_data(Host host)
     {
         await using var cluster = new HostCluster(host, nodes: 1) { Machines = (_, machines) => machines.AddEntity<Wallet>("wallet") };
@@ -16,7 +18,7 @@ public sealed class FilePermissionTests
         await cluster.StopAsync(1);
 
         // An operator may have made this folder, so its own permissions do not count.
-        DirectoryInfo volume = host == Host.Akka ? Directory.GetParent(cluster.DataOf(1))! : new DirectoryInfo(cluster.DataOf(1));
+        DirectoryInfo volume = host == Host.Standalone ? new DirectoryInfo(cluster.DataOf(1)) : Directory.GetParent(cluster.DataOf(1))!;
         Assert.Contains(volume.EnumerateFiles("*", SearchOption.AllDirectories), HasData);
         Assert.DoesNotContain(ReadableByOthersIn(volume), HasData);
     }

@@ -5,13 +5,14 @@ using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Hosts.Tests;
 
-public sealed class HistoryTests
+[Collection(nameof(SharedClusters))]
+public sealed class HistoryTests(SharedClusters clusters)
 {
     [Theory]
     [BothHosts]
     public async Task The_command_draws_a_running_group_and_refuses_an_unknown_one(Host host)
     {
-        await using HostCluster cluster = await new HostCluster(host, nodes: 1).StartAsync();
+        HostCluster cluster = await clusters.OfAsync(host);
         Coordinate written = (await new KvClient(await cluster.ConnectAsync(), new GroupId(1)).PutAsync("colour", "red"u8.ToArray())).Coordinate;
 
         Task<CliResult> unknown = cluster.RunAsync("history", "--group", "9");

@@ -14,25 +14,11 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
+using Config = Akka.Configuration.Config;
 using CoordinatedShutdown = Akka.Actor.CoordinatedShutdown;
 using StandaloneCluster = ActorPhysics.Hosting.Tests.Nodes.TestCluster;
 
 namespace ActorPhysics.Hosts.Tests;
-
-public enum Host
-{
-    Standalone,
-    Akka,
-
-    /// <summary>Standalone, with three event loops on each node.</summary>
-    SeveralLoops,
-}
-
-/// <summary>Runs a theory once for each <see cref="Host"/>.</summary>
-public sealed class BothHostsAttribute : Xunit.Sdk.DataAttribute
-{
-    public override IEnumerable<object[]> GetData(System.Reflection.MethodInfo testMethod) => [[Host.Standalone], [Host.Akka]];
-}
 
 /// <summary>
 /// Nodes of either host in this process, reached over the client protocol. Nodes count from 1. The first three found the key-value group 1 and the config
@@ -41,6 +27,9 @@ public sealed class BothHostsAttribute : Xunit.Sdk.DataAttribute
 /// <param name="settings">HOCON inside the section <c>actorphysics</c>.</param>
 internal sealed class HostCluster(Host host, int nodes = 3, string settings = "") : IAsyncDisposable
 {
+    // The adapter that is left out serves only the test kit's partitions.
+    private const string TemplateRemoting = "akka.remote { use-dispatcher = actorphysics-remoting, dot-netty.tcp.applied-adapters = [] }";
+
     private readonly List<ActorPhysicsClient> _clients = [];
     private TestCluster? _akka;
 
@@ -78,16 +67,25 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     public Node StandaloneOf(int node) => Standalone[node];
 
     /// <summary>A node's data folder, or its database.</summary>
-    public string DataOf(int node) => _akka?.DatabaseOf(node) ?? Standalone.FolderOf(node);
+    public string DataOf(int node) => host switch
+    {
+        Host.Akka => $"{_akka!.DatabaseOf(node)}-log",
+        Host.AkkaSql => _akka!.DatabaseOf(node),
+        _ => Standalone.FolderOf(node),
+    };
 
     public async Task<HostCluster> StartAsync()
     {
-        if (host == Host.Akka)
+        QuickLevelGuardAttribute.RefusePrivateCluster();
+        if (host is Host.Akka or Host.AkkaSql)
         {
             TranscriptLogger.Transcripts[Folder] = Standalone.Transcript;
             _akka = await TestCluster.StartAsync(new TestClusterOptions
             {
                 Nodes = nodes,
+                Journal = host == Host.Akka ? PhysicsJournalKind.Wal : PhysicsJournalKind.Sql,
+                DirectLink = host == Host.Akka,
+                Config = host == Host.Akka ? TemplateRemoting : Config.Empty,
                 Machines = Machines,
                 Effects = Effects,
                 Clocks = Clocks,
@@ -159,8 +157,8 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public long DiskBytesOf(int node)
     {
-        string? database = _akka?.DatabaseOf(node);
-        var folder = new DirectoryInfo(Path.GetDirectoryName(database) ?? Path.Combine(Folder, $"n{node}"));
+        string? database = host == Host.AkkaSql ? DataOf(node) : null;
+        var folder = new DirectoryInfo(Path.GetDirectoryName(database) ?? DataOf(node));
         return folder.EnumerateFiles(Path.GetFileName(database) + "*", SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
     }
 
@@ -168,14 +166,15 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     public async Task WipeAsync(int node)
     {
         await KillAsync(node);
-        if (_akka?.DatabaseOf(node) is { } database)
+        if (host == Host.AkkaSql)
         {
+            string database = DataOf(node);
             Microsoft.Data.Sqlite.SqliteConnection.ClearAllPools();
             Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(database)!, Path.GetFileName(database) + "*"), File.Delete);
         }
         else
         {
-            Directory.Delete(Path.Combine(Folder, $"n{node}"), recursive: true);
+            Directory.Delete(DataOf(node), recursive: true);
         }
     }
 

@@ -8,6 +8,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -17,6 +18,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>Restores a service that defines its groups and spaces in code.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class HostedRestoreTests
 {
     private const string Settings = """

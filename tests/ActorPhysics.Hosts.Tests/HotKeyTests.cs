@@ -7,13 +7,14 @@ using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosts.Tests;
 
-public sealed class HotKeyTests
+[Collection(nameof(SharedClusters))]
+public sealed class HotKeyTests(SharedClusters clusters)
 {
     [Theory]
     [BothHosts]
     public async Task Concurrent_debits_without_results_empty_an_account_exactly(Host host)
     {
-        await using HostCluster cluster = await new HostCluster(host).StartAsync();
+        HostCluster cluster = await clusters.OfAsync(host);
         await cluster.UntilRegisteredAsync();
         await cluster.SucceedsAsync("spaces", "create", "bank", "--shards", "2");
         ActorPhysicsClient client = await cluster.ConnectAsync();

@@ -6,11 +6,13 @@ using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class IncompleteBackupTests
 {
     private const string Gap = "causal space 'carts' lacks any writes that only n2 has: it did not answer";

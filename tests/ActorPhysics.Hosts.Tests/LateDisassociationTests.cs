@@ -11,10 +11,12 @@ namespace ActorPhysics.Hosts.Tests;
 public sealed class LateDisassociationTests
 {
     /// <summary>Akka's events name only an address, so those about a former system can follow those about its successor.</summary>
-    [Fact]
-    public async Task A_wiped_node_is_replaced_although_the_end_of_its_former_system_is_reported_late()
+    [Theory]
+    [InlineData(Host.Akka)]
+    [InlineData(Host.AkkaSql)]
+    public async Task A_wiped_node_is_replaced_although_the_end_of_its_former_system_is_reported_late(Host host)
     {
-        await using HostCluster cluster = await new HostCluster(Host.Akka, settings: "spaces = [ { name = orders, shards = 3 } ]").StartAsync();
+        await using HostCluster cluster = await new HostCluster(host, settings: "spaces = [ { name = orders, shards = 3 } ]").StartAsync();
         await UntilAsync(async () => (await cluster.RunAsync("health", "--strict")).ExitCode == 0);
         await cluster.WipeAsync(1);
         await cluster.StartAsync(1);

@@ -31,9 +31,9 @@ public sealed class LostStorageTests
     [Theory]
     [InlineData(Host.Standalone, "journal")]
     [InlineData(Host.Standalone, "snapshots")]
-    [InlineData(Host.Akka, $"DELETE FROM actorphysics_journal WHERE persistence_id LIKE '{SalesStream}'")]
-    [InlineData(Host.Akka, "DELETE FROM actorphysics_snapshot")]
-    [InlineData(Host.Akka, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/book' OR persistence_id LIKE '%/manifest'")]
+    [InlineData(Host.AkkaSql, $"DELETE FROM actorphysics_journal WHERE persistence_id LIKE '{SalesStream}'")]
+    [InlineData(Host.AkkaSql, "DELETE FROM actorphysics_snapshot")]
+    [InlineData(Host.AkkaSql, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/book' OR persistence_id LIKE '%/manifest'")]
     public async Task A_holder_that_lost_a_part_of_its_storage_recovers_only_the_rights_of_later_runs(Host host, string loss)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 2) { Overrides = _ => Sales }.StartAsync();
@@ -114,7 +114,7 @@ public sealed class LostStorageTests
 
     [Theory]
     [InlineData(Host.Standalone, "snapshots")]
-    [InlineData(Host.Akka, $"DELETE FROM actorphysics_journal WHERE persistence_id LIKE '{SalesStream}'")]
+    [InlineData(Host.AkkaSql, $"DELETE FROM actorphysics_journal WHERE persistence_id LIKE '{SalesStream}'")]
     public async Task The_only_replica_of_a_space_stops_instead_of_serving_what_is_left(Host host, string loss)
     {
         const string Settings = "quota.max-state-bytes = 1 MiB, spaces = [{ name = sales, mode = causal, replicas = 1 }]";
@@ -145,7 +145,7 @@ public sealed class LostStorageTests
     public async Task A_causal_replica_keeps_its_node_unready_while_the_database_refuses_it_and_then_returns()
     {
         const string Settings = "node.restart-pause = 50 ms, spaces = [{ name = sales, mode = causal, replicas = 1 }]";
-        await using HostCluster cluster = await new HostCluster(Host.Akka, nodes: 1, Settings).StartAsync();
+        await using HostCluster cluster = await new HostCluster(Host.AkkaSql, nodes: 1, Settings).StartAsync();
         var sales = new CausalSpaceClient(await cluster.ConnectAsync(), "sales");
         await sales.UpdateAsync(CrdtUpdate.Increment("sold", 5));
         await QueryAsync(cluster, 1, $"CREATE TRIGGER outage BEFORE INSERT ON actorphysics_journal WHEN NEW.persistence_id LIKE '{SalesStream}' BEGIN SELECT RAISE(ABORT, 'down'); END; SELECT 1");
@@ -162,12 +162,12 @@ public sealed class LostStorageTests
 
     [Theory]
     [InlineData(Host.Standalone, "journal")]
-    [InlineData(Host.Akka, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/g1/r2'")]
+    [InlineData(Host.AkkaSql, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/g1/r2'")]
     public async Task A_voter_without_its_journal_retires_though_no_peer_runs(Host host, string loss)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 2).StartAsync();
         await cluster.SucceedsAsync("put", "key", "value");
-        await UntilAsync(async () => host == Host.Akka
+        await UntilAsync(async () => host == Host.AkkaSql
             ? await QueryAsync(cluster, 2, "SELECT COUNT(*) FROM actorphysics_journal WHERE persistence_id LIKE '%/book' AND hex(message) LIKE '%0101000000000000000200000000000000%'") > 0
             : File.Exists(Path.Combine(cluster.DataOf(2), "births", "g1-r2")));
         await Task.WhenAll(cluster.KillAsync(1), cluster.KillAsync(2));
@@ -180,7 +180,8 @@ public sealed class LostStorageTests
 
     [Theory]
     [InlineData(Host.Standalone, "snapshots")]
-    [InlineData(Host.Akka, "DELETE FROM actorphysics_snapshot")]
+    [InlineData(Host.Akka, "snapshots")]
+    [InlineData(Host.AkkaSql, "DELETE FROM actorphysics_snapshot")]
     public async Task A_voter_without_the_snapshot_under_its_log_gets_the_state_again(Host host, string loss)
     {
         await using HostCluster cluster = await new HostCluster(host, settings: "snapshots.every-log-bytes = 64 KiB").StartAsync();
@@ -207,7 +208,7 @@ public sealed class LostStorageTests
 
     [Theory]
     [InlineData(Host.Standalone, "hosting")]
-    [InlineData(Host.Akka, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/book'")]
+    [InlineData(Host.AkkaSql, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/book'")]
     public async Task A_node_without_its_list_of_replicas_does_not_start_however_often_it_tries(Host host, string loss)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, "spaces = [{ name = sales, mode = causal, replicas = 1 }]").StartAsync();
@@ -264,14 +265,14 @@ public sealed class LostStorageTests
 
     private static async Task<EscrowClient> HolderAsync(HostCluster cluster) => new(await cluster.ConnectAsync(), new GroupId(1), "sales", "seats", new NodeId(2)) { Reserve = 10 };
 
-    private static async Task<bool> HasTrimmedAsync(HostCluster cluster, Host host, int node = 2) => host == Host.Akka
+    private static async Task<bool> HasTrimmedAsync(HostCluster cluster, Host host, int node = 2) => host == Host.AkkaSql
         ? await QueryAsync(cluster, node, $"SELECT COUNT(*) FROM actorphysics_journal WHERE persistence_id LIKE '{SalesStream}' AND manifest LIKE 'discard%'") > 0
         : await cluster.StandaloneOf(node).OnLoopAsync(() => cluster.StandaloneOf(node).Core.Causal.Replicas.Single().Driver!.Storage is { CheckpointBytes: > FillerBytes, JournalBytes: < FillerBytes });
 
-    /// <param name="loss">A folder of a standalone node, or a statement for the database of an Akka.NET node.</param>
+    /// <param name="loss">A folder of the node, or a statement for its database.</param>
     private static async Task LoseAsync(HostCluster cluster, Host host, int node, string loss)
     {
-        if (host == Host.Akka)
+        if (host == Host.AkkaSql)
         {
             Assert.NotEqual(0, await QueryAsync(cluster, node, $"{loss}; SELECT changes()"));
         }

@@ -6,10 +6,12 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Samples.Banking;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MachineClientTests
 {
     private const string Groups = "groups = [ { id = 1, name = vault, machine = bank, members = [1] }, { id = 2, name = config, machine = config, members = [1] } ]";

@@ -19,6 +19,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace ActorPhysics.Hosts.Tests;
 
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MetricsTests : IDisposable
 {
     private const string Streams = """

@@ -12,17 +12,15 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>Today's code replays what a real node has stored.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeDataTests
 {
-    private const string Wal = "persistence.journal = \"actorphysics.wal\"\nwal { segment-bytes = 8 MiB, disk-reserve-bytes = 0 }\n";
-
     [Theory]
-    [InlineData(Host.Standalone, "")]
-    [InlineData(Host.Akka, "")]
-    [InlineData(Host.Akka, Wal)]
-    public async Task The_logs_of_split_shards_replay_and_a_changed_rule_is_named(Host host, string settings)
+    [BothHosts]
+    [InlineData(Host.AkkaSql)]
+    public async Task The_logs_of_split_shards_replay_and_a_changed_rule_is_named(Host host)
     {
-        await using HostCluster cluster = await RunAsync(host, settings, async (running, seats) =>
+        await using HostCluster cluster = await RunAsync(host, "", async (running, seats) =>
         {
             for (int i = 0; i < 30; i++)
             {
@@ -33,7 +31,7 @@ public sealed class NodeDataTests
                 }
             }
         });
-        string path = cluster.DataOf(1) + (settings.Length > 0 ? "-log" : "");
+        string path = cluster.DataOf(1);
 
         // Each shard's last entry may lack its digest, and a command that was sent to the wrong shard has one.
         Assert.InRange(NodeDataTest.Replay(() => new Seats(), "seats", path), 28, long.MaxValue);
@@ -45,7 +43,7 @@ public sealed class NodeDataTests
 
     [Theory]
     [BothHosts]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [InlineData(Host.AkkaSql)]
     public async Task A_trimmed_log_replays_from_its_snapshots(Host host)
     {
         await using HostCluster cluster = await RunAsync(host, "snapshots.every-entries = 12", async (running, seats) =>

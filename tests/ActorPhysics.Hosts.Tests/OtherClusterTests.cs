@@ -12,6 +12,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>Akka.Remote's handshake does not know <c>cluster.id</c> or <c>node.id</c>, so the node checks them.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OtherClusterTests
 {
     [Fact]

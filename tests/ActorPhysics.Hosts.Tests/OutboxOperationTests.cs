@@ -11,6 +11,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
@@ -37,6 +38,7 @@ public sealed class OutboxOperationTests : IDisposable
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Failing_destinations_delay_no_other_and_show_in_the_log_and_in_every_command(Host host)
     {
         await using HostCluster cluster = await StartAsync(host, nodes: 1, Groups);
@@ -84,6 +86,7 @@ public sealed class OutboxOperationTests : IDisposable
     [Theory]
     [InlineData(Host.Standalone, 3)]
     [InlineData(Host.Akka, 1)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_cluster_restored_with_a_hold_delivers_nothing_until_it_is_resumed(Host host, int nodes)
     {
         string backup = Path.Combine(_folder.FullName, "night.backup");
@@ -116,6 +119,7 @@ public sealed class OutboxOperationTests : IDisposable
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_group_without_a_leader_keeps_no_other_from_being_paused()
     {
         const string OneWithEach = """
@@ -135,6 +139,7 @@ public sealed class OutboxOperationTests : IDisposable
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_commands_reach_what_a_machine_keeps_in_its_own_store()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, $"group-defaults.members = [1], {Groups}")

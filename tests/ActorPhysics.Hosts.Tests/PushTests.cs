@@ -4,6 +4,7 @@ using ActorPhysics.Client.Streams;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Streams;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Transactions;
@@ -11,7 +12,8 @@ using ActorPhysics.Wire.Transactions;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>The node's side of push. <c>ChangeWatchTests</c> has the client's side, and <see cref="StreamTests"/> both.</summary>
-public sealed class PushTests
+[Collection(nameof(SharedClusters))]
+public sealed class PushTests(SharedClusters clusters)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly byte[] Describe = StreamMapping.Encode(new StreamRequest { Stream = StreamMapping.Utf8("cart"), Describe = true });
@@ -20,6 +22,7 @@ public sealed class PushTests
     [Theory]
     [BothHosts]
     [InlineData(Host.SeveralLoops)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_leader_holds_a_wait_until_its_answer_or_its_range_changes(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1).StartAsync();
@@ -40,6 +43,7 @@ public sealed class PushTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Waits_leave_a_group_quiescent_and_end_with_its_leadership()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2).StartAsync();
@@ -54,6 +58,7 @@ public sealed class PushTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Waits_are_bounded_and_leave_room_for_other_requests()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, "limits.max-pending-requests-per-connection = 16").StartAsync();
@@ -71,8 +76,7 @@ public sealed class PushTests
     [Fact]
     public async Task A_feed_of_one_range_returns_its_streams_and_keeps_its_offset_elsewhere()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1).StartAsync();
-        StreamClient streams = await CreateAsync(cluster, replicas: 1);
+        StreamClient streams = await CreateAsync(await clusters.OfAsync(Host.Standalone), replicas: 1, space: "ranges");
         string[] others = ["a", "b", "c", "d", "e", "f"];
         await Task.WhenAll(others.Append("cart").Select(name => streams.AppendAsync(name, new byte[1])));
         var point = HashPoint.Of("cart"u8);
@@ -85,6 +89,7 @@ public sealed class PushTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Live_readers_get_events_and_fences_without_polling(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1).StartAsync();
@@ -109,12 +114,12 @@ public sealed class PushTests
         await Task.WhenAll(Assert.ThrowsAsync<StreamFencedException>(() => readers[0].MoveNextAsync().AsTask().WaitAsync(Patience)), writer.OpenConsumerAsync("cart", "billing"));
     }
 
-    private static async Task<StreamClient> CreateAsync(HostCluster cluster, int replicas)
+    private static async Task<StreamClient> CreateAsync(HostCluster cluster, int replicas, string space = "events")
     {
         ActorPhysicsClient client = await cluster.ConnectAsync();
-        var settings = new SpaceSettings { Name = "events", Specification = "stream", Replicas = replicas, InitialShards = 1 };
+        var settings = new SpaceSettings { Name = space, Specification = "stream", Replicas = replicas, InitialShards = 1 };
         await HostCluster.UntilAsync(async () => (await new ControlClient(client).CreateSpaceAsync(settings)).IsSo);
-        return new StreamClient(client, "events");
+        return new StreamClient(client, space);
     }
 
     /// <summary>Returns a call that waits once, at node 1, for the query's present answer to change.</summary>

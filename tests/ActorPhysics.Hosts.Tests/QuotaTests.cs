@@ -1,10 +1,12 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class QuotaTests
 {
     private const int Keys = 24;

@@ -18,6 +18,7 @@ public sealed class ReplacedDiskTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_wiped_node_rejoins_its_groups_after_every_founder_was_replaced(Host host)
     {
@@ -68,6 +69,7 @@ public sealed class ReplacedDiskTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task A_wiped_founder_learns_of_its_removal_when_its_group_has_left_all_founders(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 4, ConfigOnThirdNode).StartAsync();

@@ -8,6 +8,7 @@ using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Bft;
 using ActorPhysics.Hosts.Tests.Mistakes;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.HostCluster;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
@@ -15,6 +16,7 @@ namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>What health and metrics say of line groups, they say of Byzantine groups and causal spaces too.</summary>
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReplicaKindTests
 {
     private static readonly GroupId Signed = new(1);

@@ -5,13 +5,15 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
-public sealed class SizeLimitTests
+[Collection(nameof(SharedClusters))]
+public sealed class SizeLimitTests(SharedClusters clusters)
 {
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task The_largest_value_is_replicated_and_an_oversized_command_is_refused(Host host)
     {
-        await using HostCluster cluster = await new HostCluster(host, nodes: 2).StartAsync();
+        HostCluster cluster = await clusters.OfAsync(host);
         ActorPhysicsClient client = await cluster.ConnectAsync();
         var kv = new KvClient(client, new GroupId(1));
         string key = new('k', KvLimits.MaxKeyBytes);

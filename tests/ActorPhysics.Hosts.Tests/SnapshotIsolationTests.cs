@@ -6,10 +6,12 @@ using ActorPhysics.Checking.Isolation;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SnapshotIsolationTests
 {
     private readonly ConcurrentQueue<Observed> _history = new();

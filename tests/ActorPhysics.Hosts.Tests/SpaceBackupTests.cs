@@ -6,10 +6,12 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SpaceBackupTests
 {
     private const string OnlyConfig = "groups = [ { id = 2, name = config, machine = config, members = [1] } ]";
@@ -18,6 +20,7 @@ public sealed class SpaceBackupTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task Broken_spaces_are_skipped_and_a_quorum_rule_gives_way_to_fewer_nodes(Host host)
     {
         await using HostCluster old = await new HostCluster(host, nodes: 3, OnlyConfig).StartAsync();

@@ -1,11 +1,13 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using Akka;
 using Akka.Actor;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class StoppingNodeTests
 {
     /// <summary>An Akka.NET node runs on for seconds after its handover, while it leaves the cluster.</summary>

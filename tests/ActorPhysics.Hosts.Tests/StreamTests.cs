@@ -5,14 +5,17 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class StreamTests
 {
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task Streams_keep_their_events_consumers_and_offsets_while_shards_change(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 2).StartAsync();

@@ -24,6 +24,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests;
 
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class TelemetryTests
 {
     [Theory]

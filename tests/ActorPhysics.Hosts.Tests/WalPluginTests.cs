@@ -23,7 +23,7 @@ public sealed class WalPluginTests
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_node_refuses_the_other_store_until_its_data_is_moved_away_and_then_rejoins()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Akka, settings: Settings).StartAsync();
+        await using HostCluster cluster = await new HostCluster(Host.AkkaSql, settings: Settings).StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         ReplicaId replica = default;
         await UntilNewVoterAsync();
@@ -71,7 +71,7 @@ public sealed class WalPluginTests
     [Fact]
     public async Task A_backup_moves_a_cluster_to_the_log_and_back()
     {
-        await using HostCluster first = await new HostCluster(Host.Akka, nodes: 1).StartAsync();
+        await using HostCluster first = await new HostCluster(Host.AkkaSql, nodes: 1).StartAsync();
         await using HostCluster second = await WriteAndMoveAsync(first, "a", Wal);
         await using HostCluster third = await WriteAndMoveAsync(second, "b", "");
 
@@ -89,6 +89,6 @@ public sealed class WalPluginTests
         await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output));
         BackupFile.Restore(file, target);
         IEnumerable<string> restored = (await File.ReadAllLinesAsync(BackupFile.SettingsIn(target)!)).Where(line => line.StartsWith("  cluster.", StringComparison.Ordinal));
-        return await new HostCluster(Host.Akka, nodes: 1, Settings + store + string.Join('\n', restored)).StartAsync();
+        return await new HostCluster(Host.AkkaSql, nodes: 1, Settings + store + string.Join('\n', restored)).StartAsync();
     }
 }

@@ -18,6 +18,7 @@ public sealed class WipedFounderTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task The_survivor_is_recovered_beside_it_and_all_rejoin_without_a_restart(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 3, OneFounder).StartAsync();
@@ -40,6 +41,7 @@ public sealed class WipedFounderTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task It_rejoins_without_replicas_after_its_node_was_removed(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 4, OneFounder).StartAsync();
@@ -56,6 +58,7 @@ public sealed class WipedFounderTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task It_can_be_added_to_a_group_of_the_settings_that_has_moved_away(Host host)
     {
         const string Groups = """

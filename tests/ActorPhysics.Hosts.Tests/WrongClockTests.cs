@@ -11,6 +11,7 @@ using static ActorPhysics.Hosts.Tests.HostCluster;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class WrongClockTests
 {
     private static readonly TimeSpan Year = TimeSpan.FromDays(365);

@@ -1,3 +1,4 @@
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Buffers;
 
 namespace ActorPhysics.Wire.Tests;
@@ -5,6 +6,7 @@ namespace ActorPhysics.Wire.Tests;
 public class PooledBufferTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Behaves_as_a_queue_of_bytes_under_random_use()
     {
         var random = new Random(7);

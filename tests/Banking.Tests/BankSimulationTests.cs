@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Shrinking;
 using ActorPhysics.Simulation.TestKit;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Samples.Banking.Tests;
 
@@ -13,6 +14,7 @@ public sealed class BankSimulationTests
     private static readonly string[] Accounts = ["anna", "ben", "carla", "dora", "emil"];
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Money_neither_appears_nor_vanishes_under_faults() => SimulationTest.Of(() => new Bank(), "bank")
         .Drawing(Order)
         .Asking((random, _, _) => new AuditQuery(random.Pick(Accounts), int.MaxValue))
@@ -22,6 +24,7 @@ public sealed class BankSimulationTests
         .Run();
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_bank_that_comes_back_from_a_snapshot_without_its_books_is_found()
     {
         SimulationFailedException failure = Assert.Throws<SimulationFailedException>(() => SimulationTest.Of(() => new ForgetfulBank(), "forgetful-bank")

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Actors.Tests.Serialization;
 
@@ -18,6 +19,7 @@ public sealed class JsonContextTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Without_reflection_and_dynamic_code_a_value_has_the_same_bytes_or_is_refused()
     {
         string[] expected = ContextProgram.Supported(null);

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Actors.Tests.StateMachines;
 
@@ -11,6 +12,7 @@ public sealed class CowTreeTests
     [InlineData(3, 4_000, 30_000)]
     [InlineData(4, 100_000, 30_000)]
     [Trait("Pitfall", "24")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void The_tree_and_each_capture_taken_midway_agree_with_a_sorted_dictionary(int seed, int keys, int changes)
     {
         var random = new Random(seed);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Actors.Tests.StateMachines;
 
@@ -44,6 +45,7 @@ public sealed class InboxTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Past_a_million_answers_the_oldest_is_forgotten()
     {
         // The inbox counts its Order. Padding that is much faster than recording a million answers.

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Actors.Tests.StateMachines;
@@ -21,6 +22,7 @@ public sealed class KvReaderTests
     [InlineData(1_025, 10)]
     [InlineData(30_000, 300)]
     [InlineData(70, 1_000_000)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void What_was_read_back_changes_like_any_other_map(int keys, int mostValueBytes)
     {
         CheckChanges(keys, mostValueBytes, bytes => new MemoryStream(bytes));
@@ -66,6 +68,7 @@ public sealed class KvReaderTests
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Pitfall", "24")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Leaves_may_be_needed_here_and_in_a_capture_at_the_same_time(bool kept)
     {
         SortedDictionary<string, byte[]> model = Draw(new Random(7), 20_000, 100);

@@ -9,6 +9,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
@@ -128,6 +129,7 @@ public sealed class UserCodeTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Json_gives_up_on_an_endless_value()
     {
         string text = new('x', 1 << 20);

@@ -9,6 +9,7 @@ using Akka.Actor;
 
 namespace ActorPhysics.Akka.Tests.Clustering;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ClientDetourSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);

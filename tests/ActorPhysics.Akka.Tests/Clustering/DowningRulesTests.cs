@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Testing;
 using Akka.Cluster;
 
 namespace ActorPhysics.Akka.Tests.Clustering;
@@ -87,6 +88,7 @@ public sealed class DowningRulesTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void No_broken_links_of_five_members_leave_two_sides_or_cost_a_connected_side_its_majority()
     {
         string[] all = [.. from one in "12345" from other in "12345" where one < other select $"{one}{other}"];

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Effects;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -26,6 +27,7 @@ internal sealed partial class CounterJson : JsonSerializerContext;
 public sealed class AkkaHostingSpecs
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task One_node_needs_no_settings_and_its_machines_get_services()
     {
         await using var nodes = new HostedNodes();
@@ -90,6 +92,7 @@ public sealed class AkkaHostingSpecs
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task An_unlisted_node_becomes_ready_and_one_with_replicas_names_the_settings_that_a_space_ignores(bool takesReplicas)
     {
         await using var nodes = new HostedNodes();
@@ -112,6 +115,7 @@ public sealed class AkkaHostingSpecs
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_last_founder_is_removed_from_the_list_and_a_new_node_takes_its_address()
     {
         await using var nodes = new HostedNodes();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
@@ -35,6 +36,7 @@ public sealed class DowningSpecs
         """;
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_voter_outlives_a_majority_of_clients_unless_they_would_count_otherwise() =>
         Assert.Equal((bool[])[true, false], await Task.WhenAll(VoterSurvivesAsync(Client), VoterSurvivesAsync($"{Client}\n{OwnResolver}")));
 

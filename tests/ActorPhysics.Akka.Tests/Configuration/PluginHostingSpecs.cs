@@ -17,6 +17,7 @@ namespace ActorPhysics.Akka.Tests.Configuration;
 public sealed class PluginHostingSpecs
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_health_of_the_plugins_follows_a_remote_cluster_and_fails_no_probe()
     {
         await using var nodes = new HostedNodes();
@@ -65,6 +66,7 @@ public sealed class PluginHostingSpecs
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Typed_journals_and_leases_are_checked_too_and_the_check_says_that_the_cluster_is_another()
     {
         await using var nodes = new HostedNodes();

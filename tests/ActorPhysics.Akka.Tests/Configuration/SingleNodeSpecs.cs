@@ -2,6 +2,7 @@ using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Leases;
 using ActorPhysics.Akka.Plugins;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Coordination;
@@ -104,6 +105,7 @@ public sealed class SingleNodeSpecs : IAsyncLifetime
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_single_node_fails_beside_a_cluster_of_nodes_unless_that_has_grown_from_one(int founders, bool fails)
     {
         var options = new ActorPhysicsOptions { NodeId = 2, Nodes = [_nodes.Addresses[fails ? 2 : 0], _nodes.Addresses[1]], Founders = founders };

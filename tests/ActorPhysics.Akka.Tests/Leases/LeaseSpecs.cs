@@ -18,6 +18,7 @@ namespace ActorPhysics.Akka.Tests.Leases;
 public sealed class LeaseSpecs
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_singleton_runs_in_one_part_of_a_split_brain_and_moves_when_that_is_cut_off()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using ActorPhysics.Testing;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class HesitantJournalSpecs
 {
     [Fact]

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Testing;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class JournalProbeSpecs
 {
     [Fact]

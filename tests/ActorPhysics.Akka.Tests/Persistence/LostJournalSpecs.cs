@@ -7,6 +7,7 @@ using Microsoft.Data.Sqlite;
 namespace ActorPhysics.Akka.Tests.Persistence;
 
 /// <summary>The database of a running node is replaced by one that knows less.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LostJournalSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Receivers.Tests;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
@@ -14,18 +15,22 @@ public sealed class OutageSpecs
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public Task A_write_outlasts_an_outage_of_sqlite() => OutlastsAsync(postgres: false);
 
     [PostgresFact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public Task A_write_outlasts_an_outage_of_postgres() => OutlastsAsync(postgres: true);
 
     [Fact]
     public Task A_refused_write_fails_alone_on_sqlite() => FailsAloneAsync(postgres: false);
 
     [PostgresFact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public Task A_refused_write_fails_alone_on_postgres() => FailsAloneAsync(postgres: true);
 
     [PostgresFact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Connections_that_died_in_the_pool_fail_no_write()
     {
         using var database = new TestDatabase(postgres: true);

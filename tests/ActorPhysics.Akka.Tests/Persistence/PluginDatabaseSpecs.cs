@@ -1,8 +1,10 @@
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Testing;
 using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PluginDatabaseSpecs
 {
     [Fact]

@@ -18,6 +18,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorPhysics.Akka.Tests.Persistence;
 
 /// <summary>The plugins acknowledge only what a fail-over keeps, and stop when their database has gone back.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PostgresFailoverSpecs
 {
     private const string GoneBack = "gone back";

@@ -10,6 +10,7 @@ using Npgsql;
 namespace ActorPhysics.Akka.Tests.Persistence;
 
 /// <summary>The journal and the snapshots of a cluster in PostgreSQL, by Akka.Persistence.Sql and Npgsql.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PostgresSpecs
 {
     /// <summary>The names of all tests that every lasting journal passes.</summary>

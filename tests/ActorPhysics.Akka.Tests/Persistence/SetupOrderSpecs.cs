@@ -64,6 +64,7 @@ public sealed class SetupOrderSpecs : IDisposable
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Data_in_the_current_folder_is_never_left_behind_silently()
     {
         await CountAsync(Physics(On(DefaultFile)));

@@ -1,12 +1,14 @@
 using System.Data.Common;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Receivers.Tests;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Sql;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SharedDatabaseSpecs
 {
     private const string ReleasedTables = "actorphysics { journal.default.journal.table-name = journal, snapshot-store.default.snapshot.table-name = snapshot }";

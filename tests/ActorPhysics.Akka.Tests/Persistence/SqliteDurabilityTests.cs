@@ -26,6 +26,7 @@ public sealed class SqliteDurabilityTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_journals_of_a_system_are_opened_like_that()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1);

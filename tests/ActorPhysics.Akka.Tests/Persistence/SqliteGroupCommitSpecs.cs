@@ -13,6 +13,7 @@ public sealed class SqliteGroupCommitSpecs
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Replicas_use_it_by_default_and_a_conflict_fails_only_its_own_write()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1);

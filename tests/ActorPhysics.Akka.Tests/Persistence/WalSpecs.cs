@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Testing;
 using Akka.Configuration;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
@@ -16,6 +17,7 @@ public sealed class WalSpecs
         """;
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_node_recovers_from_its_log_and_refuses_a_twin_another_folder_and_damage()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, Settings);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using ActorPhysics.Architecture.Tests;
+using ActorPhysics.Testing;
 using Microsoft.CodeAnalysis;
 using static ActorPhysics.Analyzers.Tests.Entities.EntityExample;
 
@@ -36,6 +37,7 @@ public sealed class EntityRobustnessTests
         Assert.Single(await AnalyzeAsync(Compile(Handling("""Call("cards", new Charge(1));""")))).GetMessage(CultureInfo.InvariantCulture));
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Code_that_is_being_typed_does_not_make_the_analyzer_fail()
     {
         SyntaxNode root = await Compile(Busy).SyntaxTrees.Last().GetRootAsync();

@@ -1,5 +1,6 @@
 using ActorPhysics.Checking.Causal;
 using ActorPhysics.Checking.Isolation;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Checking.Tests.Isolation;
@@ -10,6 +11,7 @@ public sealed class IsolationOracleTests(ITestOutputHelper output)
     private const int Histories = 2000;
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Violated_means_that_no_order_explains_the_history_and_holds_that_one_does_if_all_appends_were_read()
     {
         (int Violated, int Held) serializable = default;

@@ -3,6 +3,7 @@ using ActorPhysics.Checking.Histories;
 using ActorPhysics.Checking.Linearizability;
 using ActorPhysics.Checking.Models;
 using ActorPhysics.Core.Specifications;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Checking.Tests.Linearizability;
 
@@ -12,6 +13,7 @@ public sealed class LinearizabilityTests
     [InlineData(0)]
     [InlineData(15)]
     [InlineData(40)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Verdicts_agree_with_trying_every_order(int unknownPercent)
     {
         var counts = new int[3];
@@ -44,6 +46,7 @@ public sealed class LinearizabilityTests
     [Theory]
     [InlineData(0)]
     [InlineData(30)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Verdicts_on_sequential_consistency_agree_with_trying_every_order(int unknownPercent)
     {
         var counts = new int[3];

@@ -3,6 +3,7 @@ using ActorPhysics.Checking.Linearizability;
 using ActorPhysics.Checking.Models;
 using ActorPhysics.Checking.Tests.Models;
 using ActorPhysics.Core.Specifications;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Checking.Tests.Linearizability;
 
@@ -35,6 +36,7 @@ public sealed class SequentialConsistencyTests
     [InlineData(2, false)]
     [InlineData(1, true)]
     [InlineData(2, true)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Small_histories_are_judged_as_by_trying_every_order(int keys, bool unique)
     {
         var random = new RandomBits(3);

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Placement;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Client.Tests.Control;
 
@@ -208,6 +209,7 @@ public sealed class ControlClientTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task What_is_not_over_in_time_is_under_way_and_what_nobody_answered_is_unknown()
     {
         await using FakeControl cluster = WithOrders();

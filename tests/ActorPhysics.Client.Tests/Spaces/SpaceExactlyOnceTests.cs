@@ -4,12 +4,14 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Tests.Spaces;
 
 /// <summary>Keys that change their groups all the time, and everything that can go wrong between a client and its cluster, at once, from a seed.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SpaceExactlyOnceTests
 {
     [Theory]

@@ -80,6 +80,7 @@ public sealed class EpochRunsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Runs_of_a_random_log_agree_with_the_log() =>
         Prop.ForAll(Gen.ListOf(Gen.Choose(0, 2)).ToArbitrary(), steps =>
         {

@@ -69,6 +69,7 @@ public sealed class QuorumPropertyTests
             system is null || AgreesWithEnumeration(system, @case));
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_set_that_fences_elections_meets_every_election_quorum_and_so_does_every_quorum() =>
         Check(Gen.OneOf(RuleGenerators.AnyCase, RuleGenerators.JointCase), (@case, system, _) =>
         {

@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -21,6 +22,7 @@ public sealed class CollectionModelTests
     private StoredState _state = new(ByteString.Empty);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_map_and_a_list_follow_their_models_through_commits_and_failures()
     {
         var random = new Random(3);

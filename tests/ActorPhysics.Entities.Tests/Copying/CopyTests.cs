@@ -7,6 +7,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using PagePiece = ActorPhysics.Wire.Protos.PagePiece;
@@ -23,6 +24,7 @@ public sealed partial class CopyTests
     private Random _random = new(FirstSeed);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Rows_and_counts_survive_a_split_and_a_merge_with_restarts_lagging_replicas_and_repeated_pieces()
     {
         for (int seed = FirstSeed; seed - FirstSeed < 12; seed++)

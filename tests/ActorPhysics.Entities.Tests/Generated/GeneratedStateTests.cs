@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Reflection;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Entities.Tests.Generated;
 
 /// <summary>ACTORPHYSICS_SEED names the first case.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class GeneratedStateTests
 {
     private const int Cases = 400;

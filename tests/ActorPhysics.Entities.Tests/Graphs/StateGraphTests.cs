@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
+using ActorPhysics.Testing;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Tests.Graphs;
@@ -47,6 +48,7 @@ public sealed class StateGraphTests
     ];
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Every_edit_stores_what_a_freshly_decoded_state_would()
     {
         EntityType type = TypeOf<Shop>();

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Entities.Tests.Patches;
 
@@ -32,6 +33,7 @@ public sealed class StatePatchTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Random_edits_are_applied_and_undone()
     {
         var random = new Random(1);

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -138,6 +139,7 @@ public sealed class StoredWorkTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_shard_whose_outbox_is_jammed_takes_writes_again_after_the_upgrade()
     {
         var shard = new TestShard(version: 2);

@@ -98,6 +98,7 @@ public sealed class EncryptionTests : WrittenArchive
     [InlineData("flip")]
     [InlineData("cut")]
     [InlineData("swap")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_damaged_object_is_named_as_in_any_archive(string damage)
     {
         await WriteUsualAsync();

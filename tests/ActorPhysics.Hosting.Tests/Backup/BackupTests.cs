@@ -30,6 +30,7 @@ using ActorPhysics.Wire.Transactions;
 namespace ActorPhysics.Hosting.Tests.Backup;
 
 /// <summary>Backups of real nodes at awkward moments.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class BackupTests : IDisposable
 {
     private const string TwoGroups = "groups = [ { id = 1, name = one }, { id = 2, name = two } ]\n";

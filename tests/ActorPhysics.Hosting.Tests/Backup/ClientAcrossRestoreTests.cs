@@ -3,9 +3,11 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Tests.Nodes;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Backup;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ClientAcrossRestoreTests : IAsyncLifetime
 {
     private static readonly string[] Keys = [.. Enumerable.Range(0, 20).Select(key => $"key {key}")];

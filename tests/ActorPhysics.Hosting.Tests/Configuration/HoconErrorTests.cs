@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Configuration;
 
@@ -99,6 +100,7 @@ public sealed class HoconErrorTests
     [InlineData("k{0}={{a=${{k{1}}},b=${{k{1}}}}}\n", "k{0}=1")]
     [InlineData("k{0}=${{k{1}}}${{k{1}}}\n", "k{0}={{a=1}}")]
     [InlineData("k{0}=[${{k{1}}},${{k{1}}}]\n", "k{0}=1")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_substitution_that_doubles_itself_is_an_error_and_no_exhausted_memory(string doubling, string end)
     {
         var text = new StringBuilder();

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Testing;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
@@ -10,6 +11,7 @@ public abstract class DurableJournalConformance<THarness> : LastingJournalConfor
 {
     [Fact]
     [Trait("Pitfall", "29")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_crash_at_any_byte_of_the_last_write_loses_nothing_that_was_acknowledged()
     {
         (Dictionary<string, byte[]> before, Dictionary<string, byte[]> after) = FilesAroundLastAppend(["c", "!promise 2", Long(5000, 1)]);
@@ -40,6 +42,7 @@ public abstract class DurableJournalConformance<THarness> : LastingJournalConfor
     [Trait("Pitfall", "M16")]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_flipped_bit_anywhere_is_never_silently_wrong(bool afterClosing)
     {
         (_, Dictionary<string, byte[]> files) = FilesAroundLastAppend(["c", "!promise 2", Long(5000, 1)]);

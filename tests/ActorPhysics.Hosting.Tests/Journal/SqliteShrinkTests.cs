@@ -1,8 +1,10 @@
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Tests.Nodes;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SqliteShrinkTests
 {
     private const int Mebibyte = 1024 * 1024;

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Testing;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 using static ActorPhysics.Hosting.Tests.Journal.WriteAheadDisk;
 
@@ -24,6 +25,7 @@ public sealed class WriteAheadCrashTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_killed_process_loses_nothing_that_was_acknowledged(int seed) => Live(seed, (disk, _) => disk.Files(), mayDamage: false);
 
     [Theory]
@@ -34,6 +36,7 @@ public sealed class WriteAheadCrashTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_power_cut_loses_nothing_that_was_acknowledged(int seed) => Live(seed, (disk, _) => disk.DurableFiles(), mayDamage: false);
 
     [Theory]
@@ -44,6 +47,7 @@ public sealed class WriteAheadCrashTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_power_cut_that_tears_the_last_write_loses_nothing_without_saying_so(int seed) =>
         Live(seed, (disk, random) => disk.TornFiles(random), mayDamage: true);
 

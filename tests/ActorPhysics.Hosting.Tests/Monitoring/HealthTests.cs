@@ -1,10 +1,12 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Tests.Nodes;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Monitoring;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class HealthTests
 {
     [Theory]

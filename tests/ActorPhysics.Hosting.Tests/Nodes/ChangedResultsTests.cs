@@ -10,12 +10,14 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>A deployment changes what logged commands result in.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ChangedResultsTests : IAsyncLifetime
 {
     private readonly TillBuild[] _builds = new TillBuild[4];

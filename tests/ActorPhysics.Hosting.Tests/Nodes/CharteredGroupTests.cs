@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
@@ -9,6 +10,7 @@ namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Groups that no settings name: founded by order, there again after a restart, over for ever when they are over.</summary>
 [Trait("Seed", "5.1")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CharteredGroupTests
 {
     private const string OneGroup = "groups = [ { id = 1, name = main } ]";

@@ -6,6 +6,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>An edit of the settings is harmless or refused. It never loses or forks data.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EditedSettingsTests
 {
     [Theory]

@@ -4,6 +4,7 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Hosting.Tests.Storage;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
@@ -123,6 +124,7 @@ public sealed class FileRegistryTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Founding_many_groups_writes_each_a_few_times_and_not_the_whole_book_each_time()
     {
         const int Groups = 2_000;

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
@@ -16,6 +17,7 @@ namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Keys change their group between real nodes: handed out here, fetched there, released.</summary>
 [Trait("Seed", "5.1")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class HandoffCourierNodeTests
 {
     private const string Settings = "groups = [ { id = 1, name = main } ], handoffs { piece-bytes = 1 KiB }";

@@ -5,12 +5,14 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Replicas that hold nothing yet: which id they get, and what they mean for their node's health.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class JoiningReplicaTests
 {
     private const string OnFirstNode = "groups = [ { id = 1, name = main, members = [1] } ]";

@@ -5,12 +5,14 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>The members of a running group change: five nodes, three of which founded it.</summary>
 [Trait("Seed", "5.1")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MembershipTests
 {
     private const string ThreeOfFive = "groups = [ { id = 1, name = main, members = [1, 2, 3] } ], snapshots.every-entries = 400";

@@ -19,6 +19,7 @@ namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Nodes report to the leader of the config group, wherever it is, and learn from it where the others are.</summary>
 [Trait("Seed", "5.1")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeReportTests
 {
     private const string Settings = """

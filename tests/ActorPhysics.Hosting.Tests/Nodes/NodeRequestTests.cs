@@ -11,6 +11,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>What nodes ask each other, over the connection that their groups share.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeRequestTests
 {
     private static readonly NodeId First = new(1);

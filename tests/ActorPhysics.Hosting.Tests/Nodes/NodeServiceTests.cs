@@ -12,6 +12,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Nodes that are well: what they serve, what they keep, how they leave.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeServiceTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>What keeps a node from starting: each time one clear sentence, nothing changed, and a good start afterwards.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeStartTests
 {
     [Fact]

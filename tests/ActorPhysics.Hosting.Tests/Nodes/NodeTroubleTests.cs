@@ -8,6 +8,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Replicas that are unwell, and what their group and their node make of it.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeTroubleTests
 {
     private const string TwoGroups = "groups = [ { id = 1, name = fragile, machine = fragile }, { id = 2, name = sound } ]";
@@ -111,7 +112,6 @@ public sealed class NodeTroubleTests
 
     [Fact]
     [Trait("Seed", "2.3")]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_history_of_trimmed_journals_has_a_trunk_and_no_contradiction()
     {
         await using TestCluster cluster = await new TestCluster(nodes: 3, "snapshots.every-entries = 20").StartAsync();

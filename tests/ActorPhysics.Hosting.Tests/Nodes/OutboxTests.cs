@@ -16,6 +16,7 @@ namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Effects leave real nodes, whoever of them leads.</summary>
 [Trait("Seed", "5.5")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OutboxTests
 {
     private const string Settings = """

@@ -4,11 +4,13 @@ using ActorPhysics.Client.Recovery;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class QuarantineTests : IAsyncLifetime
 {
     private readonly bool[] _isFixed = new bool[5];

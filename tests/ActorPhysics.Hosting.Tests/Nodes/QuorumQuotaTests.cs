@@ -1,9 +1,11 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class QuorumQuotaTests
 {
     [Fact]

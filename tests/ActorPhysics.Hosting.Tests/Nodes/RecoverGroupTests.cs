@@ -5,12 +5,14 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.Membership;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>A group of which no quorum is left begins anew from its best survivor, because somebody accepts the loss.</summary>
 [Trait("Pitfall", "39")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class RecoverGroupTests
 {
     private const string ThreeOfFive = "groups = [ { id = 1, name = main, members = [1, 2, 3] } ]";

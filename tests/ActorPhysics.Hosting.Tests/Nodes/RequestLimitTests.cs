@@ -2,6 +2,7 @@ using System.Text;
 using System.Threading.Channels;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
@@ -9,6 +10,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class RequestLimitTests
 {
     private const int Limit = 64;

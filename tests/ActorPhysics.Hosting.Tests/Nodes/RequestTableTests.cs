@@ -5,6 +5,7 @@ using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
@@ -87,6 +88,7 @@ public sealed class RequestTableTests
         Assert.Equal([RequestKind.Status, RequestKind.Relay, RequestKind.Byzantine], KindsWhere(row => row.ServesByzantine));
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Each_kind_is_open_to_its_roles_and_to_no_others()
     {
         await using TestCluster cluster = await StartAsync();
@@ -109,6 +111,7 @@ public sealed class RequestTableTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_malformed_operation_of_any_kind_is_a_bad_request()
     {
         await using TestCluster cluster = await StartAsync();
@@ -124,6 +127,7 @@ public sealed class RequestTableTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_kind_of_a_newer_client_is_refused_as_unknown()
     {
         await using TestCluster cluster = await StartAsync();

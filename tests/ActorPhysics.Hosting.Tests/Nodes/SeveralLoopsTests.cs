@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
@@ -10,6 +11,7 @@ public sealed class SeveralLoopsTests
     private static readonly ulong[] Groups = [1, 2, 3, 4];
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_number_of_loops_may_differ_between_nodes_and_restarts()
     {
         await using var cluster = new TestCluster(nodes: 3, $"snapshots.every-entries = 8, groups = [{string.Join(',', Groups.Select(id => $"{{ id = {id}, name = g{id} }}"))}]");
@@ -34,6 +36,7 @@ public sealed class SeveralLoopsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Refusals_and_halts_reach_the_node_from_a_group_loop()
     {
         const string Settings = "node.loops = 2, groups = [ { id = 1, name = a, machine = fragile }, { id = 2, name = b } ]";

@@ -8,6 +8,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Placement;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
@@ -16,6 +17,7 @@ namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Spaces on real nodes: founded, split, merged and moved by the config group while they serve.</summary>
 [Trait("Seed", "5.1.1")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SpaceTests
 {
     private const string Settings = """

@@ -9,6 +9,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
@@ -187,6 +188,7 @@ public sealed class TransactionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Money_is_conserved_while_many_move_it_between_few_accounts_and_leaders_die()
     {
         const int Accounts = 8;

@@ -5,10 +5,12 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class UndecodableCommandTests
 {
     private static readonly (string Word, string Reason)[] Undecodable = [("garbled", "a bug in the codec"), ("unknown", "not a known word")];

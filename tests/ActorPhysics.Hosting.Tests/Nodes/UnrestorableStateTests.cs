@@ -3,9 +3,11 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class UnrestorableStateTests
 {
     private const string Settings = "groups = [ { id = 1, name = sum, machine = sum } ], snapshots.every-entries = 5";

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Model = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
 
@@ -17,6 +18,7 @@ public sealed class StateStoreTests
     [Theory]
     [InlineData(StateStorage.Memory)]
     [InlineData(StateStorage.Disk)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_store_and_its_forks_behave_as_sorted_dictionaries(StateStorage storage)
     {
         using var replica = new DiskReplica();

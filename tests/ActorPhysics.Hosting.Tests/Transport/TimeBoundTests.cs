@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Frames;
 
 namespace ActorPhysics.Hosting.Tests.Transport;
@@ -74,6 +75,7 @@ public sealed class TimeBoundTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Two_nodes_with_nothing_to_say_keep_their_connection_by_keep_alives()
     {
         // A keep-alive is due after a third of the bound. The rest allows for a stall of this process.

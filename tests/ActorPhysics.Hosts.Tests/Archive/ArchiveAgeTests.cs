@@ -1,9 +1,11 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosts.Tests.Archive;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ArchiveAgeTests
 {
     private const ulong HourMs = 3_600_000;

@@ -2,11 +2,13 @@ using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ArchiveUpkeepTests : IDisposable
 {
     private static readonly ArchivePolicy Policy =

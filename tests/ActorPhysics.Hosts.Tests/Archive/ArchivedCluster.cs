@@ -28,7 +28,9 @@ internal static class ArchivedCluster
         string? keyFile = null)
     {
         HostCluster cluster = New(host, archive, nodes, $"{settings}\n{KeySetting(keyFile)}", register);
-        string id = host == Host.Akka ? ArchiveRestore.ClusterIdOf(new RestoreRequest(source, time, IsHeld: false, archive, keyFile)) : "specs";
+        string id = host is Host.Akka or Host.AkkaSql
+            ? ArchiveRestore.ClusterIdOf(new RestoreRequest(source, time, IsHeld: false, archive, keyFile))
+            : "specs";
         cluster.Overrides = _ => $"actorphysics.cluster {{ id = {id}, restore-from = {JsonSerializer.Serialize(source)}, restore-to = \"{time}\" }}";
         return cluster;
     }

@@ -14,6 +14,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ContinuousBackupTests : IDisposable
 {
     private const int Wallets = 12;
@@ -32,6 +33,7 @@ public sealed class ContinuousBackupTests : IDisposable
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task A_cluster_restores_to_a_time_across_a_split_and_the_death_of_its_archiver(Host host)
     {
         string afterSplit;

@@ -9,6 +9,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests.Archive;
 
 /// <summary>Clusters that were made from a copy of the disks, and have the original's archive in their settings.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CopiedClusterTests : IDisposable
 {
     private const string Refused = "This cluster is not backed up";

@@ -9,6 +9,7 @@ using ActorPhysics.Wire.Backup;
 namespace ActorPhysics.Hosts.Tests.Archive;
 
 /// <summary>The test runs the archiver itself, with a policy under which even a small base is stored as a difference.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DifferentialBaseTests : IDisposable
 {
     private const int Wallets = 200;

@@ -6,6 +6,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EncryptedBackupTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");

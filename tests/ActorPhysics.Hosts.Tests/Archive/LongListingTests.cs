@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosts.Tests.Archive;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LongListingTests
 {
     [UnixFact]

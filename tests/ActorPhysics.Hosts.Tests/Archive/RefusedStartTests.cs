@@ -18,6 +18,7 @@ namespace ActorPhysics.Hosts.Tests.Archive;
 
 /// <summary>A service that is refused writes to the console, and sets the exit code of the process.</summary>
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class RefusedStartTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("refused-");

@@ -4,6 +4,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Assigned;
 
@@ -14,6 +15,7 @@ public sealed class AssignedSpaceTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Groups_and_spaces_outlive_a_primary_and_refuse_writes_below_min_in_sync(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, settings: $$"""
@@ -39,6 +41,7 @@ public sealed class AssignedSpaceTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_wiped_member_is_replaced_and_one_that_is_out_of_sync_waits_for_a_forced_recovery()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, settings: $$"""

@@ -6,6 +6,7 @@ using ActorPhysics.Client.Membership;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
@@ -18,6 +19,7 @@ public sealed class ByzantineGroupTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_group_refuses_what_trusts_one_node_and_survives_a_lagging_member_and_a_lost_leader(Host host)
     {
         await using var cluster = new HostCluster(host, nodes: 4);
@@ -57,6 +59,7 @@ public sealed class ByzantineGroupTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Answers_that_together_exceed_a_frame_of_Akka_Remote_arrive_one_by_one()
     {
         await using var cluster = new HostCluster(Host.Akka, nodes: 4);

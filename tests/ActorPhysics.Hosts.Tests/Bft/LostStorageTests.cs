@@ -58,7 +58,8 @@ public sealed class LostStorageTests
     }
 
     [Theory]
-    [BothHosts]
+    [InlineData(Host.Standalone)]
+    [InlineData(Host.AkkaSql)]
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_member_votes_on_without_its_snapshots_and_manifest_and_misses_its_journal_by_itself(Host host)
     {
@@ -101,7 +102,7 @@ public sealed class LostStorageTests
     private static async Task LoseAsync(HostCluster cluster, Host host, string[] folders, string deletion)
     {
         await cluster.KillAsync(4);
-        if (host == Host.Akka)
+        if (host == Host.AkkaSql)
         {
             await using var database = new SqliteConnection(new SqliteConnectionStringBuilder { DataSource = cluster.DataOf(4), Pooling = false }.ToString());
             await database.OpenAsync();

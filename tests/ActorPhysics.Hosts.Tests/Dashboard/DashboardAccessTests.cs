@@ -18,6 +18,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosts.Tests.Dashboard;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DashboardAccessTests : IDisposable
 {
     private const string Pattern = "node-{node}.test";

@@ -9,6 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosts.Tests.Dashboard;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DashboardDataTests
 {
     [Fact]

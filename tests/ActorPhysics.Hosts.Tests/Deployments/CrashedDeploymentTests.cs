@@ -3,10 +3,12 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
 
 /// <summary>Every node is killed, and starts with a build that gives other results.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CrashedDeploymentTests
 {
     [Theory]

@@ -6,11 +6,13 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using static ActorPhysics.Hosts.Tests.HostCluster;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MissedSplitTests
 {
     [Theory]

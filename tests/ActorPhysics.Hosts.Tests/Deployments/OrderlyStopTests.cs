@@ -1,8 +1,10 @@
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OrderlyStopTests
 {
     [Theory]

@@ -5,9 +5,11 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReadinessTests
 {
     private const long Poison = 13;

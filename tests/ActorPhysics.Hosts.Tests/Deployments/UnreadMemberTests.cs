@@ -2,10 +2,12 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosts.Tests.Bft;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class UnreadMemberTests
 {
     private const string Complaint = "has no member for 'cents'";

@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -316,6 +317,7 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
 
     /// <summary>The limit is no setting, so this takes 30 seconds without using the CPU.</summary>
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_handler_fails_at_its_limit_on_a_node_and_in_a_transaction_and_a_retry_takes_no_thread()
     {
         using var gate = new ManualResetEventSlim();

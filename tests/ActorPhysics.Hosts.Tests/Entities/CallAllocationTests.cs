@@ -2,11 +2,13 @@ using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
 /// <summary>What a whole process allocates for a lone call. The bounds are for a debug build, whose async methods are objects too.</summary>
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CallAllocationTests
 {
     [Fact]

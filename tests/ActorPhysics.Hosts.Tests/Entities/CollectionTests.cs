@@ -1,8 +1,10 @@
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
 /// <summary>The maps and lists of entities on real nodes. Their rules are tested against a model in the tests of the entities' package.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CollectionTests
 {
     [Theory]

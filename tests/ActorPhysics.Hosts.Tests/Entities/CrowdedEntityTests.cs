@@ -1,12 +1,15 @@
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Watches;
+using ActorPhysics.Testing;
 using Google.Protobuf;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
 /// <summary>Many transactions on one entity, and many watches beside one that changes.</summary>
-public sealed class CrowdedEntityTests(EntityCluster clusters) : IClassFixture<EntityCluster>
+[Collection(nameof(SharedClusters))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
+public sealed class CrowdedEntityTests(SharedClusters clusters)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 

@@ -4,11 +4,9 @@ using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
-/// <summary>One cluster of each host with <see cref="Wallet"/>, shared by the tests of a class. Each test has ids of its own.</summary>
-public sealed class EntityCluster : IAsyncLifetime
+/// <summary>Clusters with <see cref="Wallet"/> and the services that it calls.</summary>
+internal static class EntityCluster
 {
-    private readonly Dictionary<Host, HostCluster> _started = [];
-
     internal static HostCluster New(Host host, Action<int, StateMachineRegistry>? register = null, int nodes = 3) =>
         new(host, nodes, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
         {
@@ -34,12 +32,4 @@ public sealed class EntityCluster : IAsyncLifetime
         Assert.True(expected == failure.Failure, $"{failure.Failure}: {failure.Message}");
         return failure.Message;
     }
-
-    internal async Task<HostCluster> OfAsync(Host host) => _started.GetValueOrDefault(host) ?? (_started[host] = await New(host).StartAsync());
-
-    internal async Task<EntityClient> EntitiesAsync(Host host) => (await OfAsync(host)).EntitiesOf(1);
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => Task.WhenAll(_started.Values.Select(cluster => cluster.DisposeAsync().AsTask()));
 }

@@ -3,6 +3,7 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -11,11 +12,13 @@ using static ActorPhysics.Hosts.Tests.Entities.EntityCluster;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EntityFaultTests
 {
     [Theory]
     [InlineData(Host.SeveralLoops)]
     [InlineData(Host.Akka)]
+    [InlineData(Host.AkkaSql)]
     public async Task Calls_timers_messages_and_watches_outlast_splits_merges_and_a_killed_node(Host host)
     {
         await using HostCluster cluster = await New(host).StartAsync();

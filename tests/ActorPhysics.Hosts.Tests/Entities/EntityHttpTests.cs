@@ -15,6 +15,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EntityHttpTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-entities-");

@@ -6,12 +6,14 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using static ActorPhysics.Hosts.Tests.Entities.EntityCluster;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
 /// <summary>What a build makes of the states, timers and messages that another one stored.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EntityMigrationTests
 {
     public enum Stage { Open, Paid }

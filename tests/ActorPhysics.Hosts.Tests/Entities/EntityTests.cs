@@ -3,16 +3,19 @@ using ActorPhysics.Akka.Messages;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Outbox;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using static ActorPhysics.Hosts.Tests.Entities.EntityCluster;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
-public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCluster>
+[Collection(nameof(SharedClusters))]
+public sealed class EntityTests(SharedClusters clusters)
 {
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task Calls_from_nodes_and_clients_take_effect_once_each(Host host)
     {
         HostCluster cluster = await clusters.OfAsync(host);
@@ -113,6 +116,7 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task Messages_arrive_in_order_and_other_systems_answer(Host host)
     {
         EntityClient entities = await clusters.EntitiesAsync(host);
@@ -150,6 +154,7 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
     public async Task Contending_transactions_keep_the_total_at_every_moment(Host host)
     {
         EntityClient entities = await clusters.EntitiesAsync(host);
@@ -247,6 +252,8 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.AkkaSql)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_burst_of_large_requests_and_replies_is_served(Host host)
     {
         EntityClient entities = await clusters.EntitiesAsync(host);

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
 /// <summary>The scheduler of entities on real nodes. Its rules are tested as tables in the tests of the entities' package.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OwedWorkTests
 {
     private static readonly ConcurrentDictionary<string, bool> Mended = new();

@@ -1,7 +1,9 @@
 using ActorPhysics.Client.Control;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReshardTests
 {
     [Fact]

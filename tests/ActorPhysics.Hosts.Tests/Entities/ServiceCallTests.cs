@@ -7,6 +7,7 @@ using ActorPhysics.Entities;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Builder;
@@ -179,6 +180,7 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Two_clusters_with_the_same_settings_send_different_keys(Host host)
     {
         async Task<string> IncarnationInFirstKeyAsync()

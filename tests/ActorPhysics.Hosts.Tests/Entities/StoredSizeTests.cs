@@ -1,8 +1,10 @@
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
 /// <summary>Holds the sizes that docs/limits.md gives for planning. Ids and keys are GUIDs, and messages are empty.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class StoredSizeTests : IAsyncLifetime
 {
     private const int Count = 200;

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Streams;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Persistence;
 using static ActorPhysics.Hosts.Tests.Plugins.PluginSystem;
@@ -113,6 +114,7 @@ public sealed class SnapshotFencingTests(RemoteFixture fixture) : IClassFixture<
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Snapshots_are_saved_and_fenced_while_a_member_has_the_older_machine_and_after_its_upgrade()
     {
         bool isUpgraded = false;

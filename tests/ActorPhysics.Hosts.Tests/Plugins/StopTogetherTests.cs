@@ -1,4 +1,5 @@
 using ActorPhysics.Akka;
+using ActorPhysics.Testing;
 using Akka;
 using Akka.Actor;
 using Akka.Cluster;
@@ -6,6 +7,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Plugins;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class StopTogetherTests
 {
     [Fact]

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Placement;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Protocol.Tests.ControlPlane;
 
@@ -228,6 +229,7 @@ public sealed class ConfigControllerTests
     /// <summary>Whatever is asked for, lost and killed: keys have one owner at every moment, and in the end everything is as decided.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Changes_survive_lost_orders_dead_nodes_and_new_offices(ulong seed)
     {
         var policy = new ConfigPolicy { GiveUpAfter = TimeSpan.FromSeconds(20), Placement = new PlacementPolicy { RepairAfter = TimeSpan.FromSeconds(15) } };
@@ -275,12 +277,14 @@ public sealed class ConfigControllerTests
     [Theory]
     [Trait("Pitfall", "39")]
     [MemberData(nameof(Seeds))]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Groups_that_begin_anew_at_any_moment_come_back_to_their_size_and_their_handoffs_to_an_end(ulong seed) => BeginAnew(seed, lostEntries: 0);
 
     /// <summary>The survivor may lack the entries by which its group gave keys away, took them in or released a parcel.</summary>
     [Theory]
     [Trait("Pitfall", "39")]
     [MemberData(nameof(Seeds))]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Groups_that_begin_anew_without_their_last_entries_own_what_the_map_gives_them_in_the_end(ulong seed) => BeginAnew(seed, lostEntries: 3);
 
     private static void BeginAnew(ulong seed, int lostEntries)

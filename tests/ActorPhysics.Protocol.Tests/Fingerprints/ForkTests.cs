@@ -5,6 +5,7 @@ using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Tests.Harness;
 using ActorPhysics.Protocol.Tests.Stress;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Protocol.Tests.Fingerprints;
 
@@ -22,6 +23,7 @@ public sealed class ForkTests
     [InlineData(5)]
     [InlineData(6)]
     [Trait("Design", "2")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_fork_does_what_its_original_does_and_leaves_it_untouched(ulong seed)
     {
         var run = new StressRun(seed);

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Tests.Harness;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Protocol.Tests.Line;
 
@@ -96,6 +97,7 @@ public sealed class QuorumSystemTests
     [Theory]
     [MemberData(nameof(Systems))]
     [Trait("Paper", "Raft 5.4")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void What_any_commit_quorum_holds_survives_every_election_that_is_possible_without_the_rest(string system)
     {
         GroupConfiguration configuration = ConfigurationOf(system);

@@ -6,6 +6,7 @@ using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Line.Replication;
 using ActorPhysics.Protocol.Tests.Harness;
+using ActorPhysics.Testing;
 using static ActorPhysics.Protocol.Tests.Harness.ReplicaUnderTest;
 
 namespace ActorPhysics.Protocol.Tests.Line;
@@ -325,6 +326,7 @@ public sealed class RetentionTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_leader_whose_newest_snapshot_is_damaged_makes_another_without_waiting_for_more_writes()
     {
         Cluster cluster = BehindTheCliff();

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Placement;
 using ActorPhysics.Protocol.Tests.Harness;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Protocol.Tests.Placement;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Protocol.Tests.Placement;
 /// than any planner would need.
 /// </summary>
 [Trait("Seed", "5.1.2")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LargeClusterTests(ITestOutputHelper output)
 {
     private const int NodeCount = 1_000;

@@ -17,6 +17,7 @@ public sealed class PlacementPropertyTests
     private static readonly Gen<ulong> Seeds = Gen.Choose(0, int.MaxValue).Select(seed => (ulong)seed);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_plan_keeps_the_limits_together_with_what_is_under_way() => Watch((cluster, policy, plan) =>
     {
         PlacementMove[] all = [.. cluster.UnderWay, .. plan.Moves];
@@ -49,6 +50,7 @@ public sealed class PlacementPropertyTests
     }));
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void No_move_leaves_fewer_voters_that_serve_than_a_majority() => Watch((cluster, _, plan) => Assert.All(plan.Moves, move =>
     {
         GroupPlacement group = GroupOf(cluster, move);
@@ -64,6 +66,7 @@ public sealed class PlacementPropertyTests
     }));
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void No_replica_is_moved_into_a_zone_that_is_full_of_its_group() => Watch((cluster, policy, plan) => Assert.All(plan.Moves, move =>
     {
         if (move is AddReplica or ReplaceReplica)
@@ -92,6 +95,7 @@ public sealed class PlacementPropertyTests
     }).Check(Thorough);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_sound_cluster_is_evened_out_with_hardly_more_moves_than_there_must_be() => Prop.ForAll(Seeds.ToArbitrary(), seed =>
     {
         (SimulatedPlacement cluster, PlacementPolicy policy) = SmallClusters.Sound(seed);
@@ -106,6 +110,7 @@ public sealed class PlacementPropertyTests
     }).Check(Thorough);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Every_cluster_comes_to_rest_with_nothing_left_that_a_move_could_mend()
     {
         Prop.ForAll(Seeds.ToArbitrary(), seed =>
@@ -117,6 +122,7 @@ public sealed class PlacementPropertyTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_sound_cluster_ends_within_tolerance_for_replicas_and_leaders()
     {
         Prop.ForAll(Seeds.ToArbitrary(), seed =>
@@ -137,6 +143,7 @@ public sealed class PlacementPropertyTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Leaders_that_shall_be_together_are_and_stay_there()
     {
         Prop.ForAll(Seeds.ToArbitrary(), seed =>

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Protocol.Tests.Sessions;
 
@@ -156,6 +157,7 @@ public sealed class SessionAbsorbTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Absorbing_is_the_same_in_every_order_and_loses_nothing_within_the_limits(int seed)
     {
         var random = new Random(seed);

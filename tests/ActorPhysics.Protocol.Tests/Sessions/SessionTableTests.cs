@@ -4,6 +4,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Protocol.Tests.Sessions;
 
@@ -194,6 +195,7 @@ public sealed class SessionTableTests
     [InlineData(3)]
     [InlineData(4)]
     [Trait("Pitfall", "21")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_replica_restored_again_and_again_decides_like_one_that_never_was_and_both_like_the_model(int seed)
     {
         var random = new Random(seed);

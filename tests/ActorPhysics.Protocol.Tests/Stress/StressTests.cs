@@ -1,8 +1,10 @@
 using System.Globalization;
 using ActorPhysics.Core;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Protocol.Tests.Stress;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class StressTests
 {
     /// <summary>Fifty seeds, or those that <c>STRESS_SEEDS=first-last</c> names: a night's worth, or one that failed elsewhere.</summary>

@@ -1,9 +1,11 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Protocol.Tests.Transactions;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class KeptResultsTests
 {
     private const ulong Most = TransactionLimits.MaxKeptResultBytes / TransactionLimits.MaxResultBytes;

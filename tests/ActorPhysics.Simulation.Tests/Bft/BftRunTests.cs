@@ -1,12 +1,14 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Simulation.Bft;
 using ActorPhysics.Simulation.Runs;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Bft;
 
 public sealed class BftRunTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_group_is_safe_and_live_with_f_faulty_members()
     {
         SimulationResult[] results = [.. Enumerable.Range(1, 40).Select(seed => BftRun.Execute((ulong)seed))];

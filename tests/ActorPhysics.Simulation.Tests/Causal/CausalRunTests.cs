@@ -1,11 +1,13 @@
 using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Runs;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Causal;
 
 public sealed class CausalRunTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Replicas_converge_and_sessions_stay_causal_under_every_kind_of_fault()
     {
         SimulationResult[] results = [.. Enumerable.Range(1, 40).Select(seed => CausalRun.Execute((ulong)seed))];

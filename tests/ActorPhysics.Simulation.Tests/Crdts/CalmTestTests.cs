@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.TestKit;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Crdts;
 using static ActorPhysics.Protocol.Crdts.CrdtUpdate;
 
@@ -20,6 +21,7 @@ public sealed class CalmTestTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Lawful_types_are_not_refuted()
     {
         Assert.Equal(6, CalmTest.For(Numbers.Type, 1, 2).CheckMergeLaws().Steps);

@@ -1,8 +1,10 @@
 using ActorPhysics.Simulation.Escrow;
 using ActorPhysics.Simulation.Runs;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Crdts;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EscrowRunTests
 {
     [Fact]

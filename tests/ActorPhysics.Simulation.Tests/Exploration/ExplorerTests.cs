@@ -1,5 +1,6 @@
 using ActorPhysics.Core;
 using ActorPhysics.Simulation.Exploration;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Exploration;
 
@@ -29,6 +30,7 @@ public sealed class ExplorerTests
     [Theory]
     [MemberData(nameof(Counts))]
     [Trait("Design", "12")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_small_scope_is_exhausted_with_the_same_count_every_time(string name, long expected)
     {
         ExplorationReport report = new Explorer(Scopes(name), OneWorker).Run();
@@ -51,6 +53,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Counts_and_traces_do_not_depend_on_the_workers()
     {
         ExplorationScope scope = Calm with { Commands = 1, Crashes = 1 };

@@ -4,6 +4,7 @@ using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Simulation.Exploration;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Exploration;
 
@@ -68,6 +69,7 @@ public sealed class ReachTests
 
     [Fact]
     [Trait("Seed", "5.1")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_newcomer_that_took_the_place_of_a_voter_leads_the_group()
     {
         ExplorationReport report = Explore(ExplorationScope.JointChange with { InFlight = 3, Crashes = 0 }, static (_, _, line, _) =>
@@ -79,6 +81,7 @@ public sealed class ReachTests
 
     [Fact]
     [Trait("Seed", "5.1")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_joint_configuration_is_left_by_another_leader_than_the_one_that_entered_it()
     {
         ExplorationReport report = Explore(ExplorationScope.JointChange with { InFlight = 3, Crashes = 0 }, static (_, _, line, _) =>
@@ -90,6 +93,7 @@ public sealed class ReachTests
 
     [Fact]
     [Trait("Seed", "5.1")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_leader_that_the_change_leaves_out_hands_over_and_retires()
     {
         ExplorationReport report = Explore(ExplorationScope.JointChange with { InFlight = 3, Crashes = 0 }, static (led, former, line, _) =>

@@ -3,6 +3,7 @@ using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Tests.Runs;
@@ -19,6 +20,7 @@ public sealed class LevelRunTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Runs_with_all_levels_are_clean_and_repeatable_and_serve_each_level(bool inSpaces)
     {
         SimulationResult[] results = [Run(1), Run(2), Run(3)];

@@ -1,9 +1,11 @@
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Runs;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LogCacheRunTests
 {
     [Fact]

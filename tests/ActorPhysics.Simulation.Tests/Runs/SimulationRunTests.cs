@@ -2,6 +2,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Runs;
 
@@ -24,6 +25,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Life_that_comes_back_in_the_last_step_is_life()
     {
         // One of these limits ends in the very step in which the group is served and settled; shorter ones lack life, longer ones do not.
@@ -41,6 +43,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Different_seeds_give_different_runs()
     {
         IEnumerable<ulong> hashes = Enumerable.Range(1, 20).Select(seed => SimulationRun.Execute(Swarm.Draw((ulong)seed), KeyValueWorkload.Instance).TraceHash);

@@ -1,6 +1,7 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Scenarios;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Scenarios;
 
@@ -8,6 +9,7 @@ namespace ActorPhysics.Simulation.Tests.Scenarios;
 public sealed class SimulationScenarioTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void What_is_written_is_read_back_as_the_same_plan()
     {
         for (ulong seed = 1; seed <= 500; seed++)

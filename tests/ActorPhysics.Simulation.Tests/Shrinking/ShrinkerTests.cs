@@ -14,6 +14,7 @@ public sealed class ShrinkerTests
     private static readonly ShrinkBudget Small = new(MostRuns: 80, SeedsPerCandidate: 2);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_lying_disk_is_diagnosed_as_data_loss_and_little_else_is_left_of_the_plan()
     {
         SimulationPlan swarm = Swarm.Draw(42);
@@ -38,6 +39,7 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_shrunken_failure_replays_from_its_text_and_tells_its_story()
     {
         SimulationResult failing = SimulationRun.Execute(StaleLease(leaseReadsPercent: 100), KeyValueWorkload.Instance);

@@ -8,6 +8,7 @@ using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
@@ -16,6 +17,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
 /// <summary>A calm cluster without clients: the config group on three nodes, and a primary with its backup on two others. Each step waits for the one before.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class AssignmentJudgeTests : IDisposable
 {
     private readonly SpaceRun _run = new(

@@ -1,7 +1,9 @@
 using ActorPhysics.Simulation.Spaces;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class BackupRunTests
 {
     [Fact]

@@ -2,12 +2,14 @@ using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
 public sealed class EntityRunTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void The_seeds_are_clean_and_meet_every_feature_of_entities()
     {
         HashSet<string> missing = new(StringComparer.Ordinal)

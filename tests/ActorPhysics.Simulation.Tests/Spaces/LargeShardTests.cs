@@ -9,10 +9,12 @@ using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
 /// <summary>The shards of ordinary seeds are too small to exceed the <see cref="StepBudget"/>. Here a walk through any one table would.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LargeShardTests
 {
     [Fact]

@@ -4,12 +4,14 @@ using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Transactions;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
 public sealed class SnapshotIsolationRunTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Snapshot_transactions_commit_conflict_and_skew_under_faults_and_lose_no_update()
     {
         HashSet<string> missing = ["IsolatedCommit", "IsolatedConflict", "WriteSkew"];

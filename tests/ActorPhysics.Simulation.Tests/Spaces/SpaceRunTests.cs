@@ -12,6 +12,7 @@ public sealed class SpaceRunTests
 {
     [Fact]
     [Trait("Seed", "5.1")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Shards_that_are_split_merged_and_moved_under_faults_keep_every_key_and_every_command()
     {
         SortedDictionary<string, int> happened = RunClean(Plans(isControlled: false).Take(24));
@@ -77,6 +78,7 @@ public sealed class SpaceRunTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void The_same_seed_is_the_same_run(bool isControlled, bool hasTransactions)
     {
         SpacePlan plan = Plans(isControlled).Where(plan => plan.Transactions is not null == hasTransactions).Skip(3).First();

@@ -5,6 +5,7 @@ using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Storage;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
@@ -14,6 +15,7 @@ public sealed class WipedNodeTests
     [InlineData(3, true)]
     [InlineData(3, false)]
     [InlineData(4, true)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_wiped_node_is_ready_only_once_it_votes_in_all_its_groups(int nodes, bool quiesces) => StagedWorld.Play(new GroupShape(nodes), voters: 3, quiesces: quiesces, plot: world =>
     {
         world.Await(new ControlClient(world.Connect(world.Leader)).CreateSpaceAsync(world.Run.OtherSpace with { InitialShards = 4 }));

@@ -1,12 +1,14 @@
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
 public sealed class WorldKindsTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_causal_space_outlives_a_drained_node_a_dead_node_and_a_lost_disk()
     {
         SimulationResult[] results = [.. Enum.GetValues<Replacement>().Select(what => Run(plan => plan is { HasCausalSpace: true, Nodes: 3, Replacements: [var first, ..] } && first == what))];
@@ -16,6 +18,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_Byzantine_group_and_a_causal_space_serve_during_every_kind_of_lasting_fault()
     {
         SimulationResult[] results = [.. Enum.GetValues<OutageKind>().Select(kind => Run(plan => plan is { HasByzantineGroup: true, HasCausalSpace: true } && plan.Outage?.Kind == kind))];
@@ -24,6 +27,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_seed_with_both_repeats()
     {
         static bool HasBoth(SpacePlan plan) => plan is { HasByzantineGroup: true, HasCausalSpace: true };
@@ -32,6 +36,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Entities_outlive_a_drained_node_a_dead_node_and_a_lost_disk() => Assert.All(Enum.GetValues<Replacement>(), what =>
     {
         SimulationResult result = Run(plan => plan is { Entities: not null, Nodes: 3, Replacements: [var only] } && only == what);
@@ -41,6 +46,7 @@ public sealed class WorldKindsTests
     });
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_deployment_stops_each_node_in_order_and_then_the_new_build_rewrites_the_entities()
     {
         SimulationResult result = Run(plan => plan is { Entities: not null, Nodes: 3, DeploymentAt: not null }, withoutFaults: true);
@@ -50,6 +56,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void An_operator_changes_the_number_of_replicas_and_the_shards_follow()
     {
         SimulationResult result = Run(plan => plan is { ChangesReplicaCounts: true, Replacements.IsEmpty: true, Nodes: 3 }, withoutFaults: true);
@@ -59,6 +66,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_cluster_that_begins_with_single_copies_grows_by_itself()
     {
         SimulationResult result = Run(plan => plan is { BeginsWithOneCopy: true, Nodes: 3 });
@@ -77,6 +85,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_single_copy_fires_no_timer_early_when_its_node_restarts_cut_off_and_with_a_clock_that_is_ahead()
     {
         SimulationResult result = SpaceRun.Execute(WorldSwarm.Draw(792000165)).Outcome;

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.TestKit;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.TestKit;
 
@@ -30,6 +31,7 @@ public sealed class DeploymentTests
     [InlineData(typeof(ObjectionComesAfterAChange), "aborted, the state is wrong")]
     [InlineData(typeof(QueryOpensAWallet), "changes the state")]
     [InlineData(typeof(CaptureForgetsAField), "Capture must write every field")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_mistake_is_found_without_being_asked(Type machine, string finding) => AssertFails(TestOf(() => (Wallets)Activator.CreateInstance(machine)!), finding);
 
     [Fact]
@@ -40,6 +42,7 @@ public sealed class DeploymentTests
     public void An_effect_to_an_unknown_destination_fails() => AssertFails(TestOf(() => new Wallets()).EmittingTo("payment"), "an effect to 'payments'");
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Under_faults_a_command_waits_for_its_version_and_the_specification_sees_the_raise()
     {
         HashSet<int> versions = [];

@@ -1,6 +1,7 @@
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Shrinking;
 using ActorPhysics.Simulation.TestKit;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.TestKit;
 
@@ -11,6 +12,7 @@ public sealed class SimulationTestTests
     private static int _outside;
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_machine_that_keeps_the_contract_passes()
     {
         SimulationSummary summary = TestOf(() => new Tally())
@@ -25,6 +27,7 @@ public sealed class SimulationTestTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_machine_may_compute_from_its_context()
     {
         SimulationSummary summary = SimulationTest.Of(() => new WhereAmI())
@@ -91,6 +94,7 @@ public sealed class SimulationTestTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_failure_is_made_smaller_and_replays_until_it_is_mended()
     {
         SimulationFailedException failure = Assert.Throws<SimulationFailedException>(
@@ -120,6 +124,7 @@ public sealed class SimulationTestTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_broken_rule_of_several_words_replays_from_its_scenario()
     {
         SimulationTest<Add, long, SumOf, long> test = TestOf(() => new Tally()).Always("nobody has more than 20", new SumOf("b"), sum => sum <= 20).Shrinking(new ShrinkBudget(MostRuns: 20));

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Certificates;
 
 namespace ActorPhysics.Wire.Tests.Certificates;
@@ -55,6 +56,7 @@ public class ProofCodecTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Damaged_proofs_never_throw_and_never_prove_another_frontier()
     {
         var values = new RandomValues(31);

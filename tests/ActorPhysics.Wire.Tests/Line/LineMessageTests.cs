@@ -3,6 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Line;
@@ -42,6 +43,7 @@ public class LineMessageTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Damaged_message_is_refused_or_read_but_never_throws(Type kind)
     {
         var values = new RandomValues(5);

@@ -1,3 +1,4 @@
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Streams;
@@ -9,6 +10,7 @@ namespace ActorPhysics.Wire.Tests.Machines;
 public sealed class AppendViewTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void The_view_reads_what_the_generated_parser_reads_and_nothing_else()
     {
         var random = new Random(1);

@@ -3,6 +3,7 @@ using System.Text;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
@@ -234,6 +235,7 @@ public class ClientMessageTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Random_bytes_and_damaged_messages_never_throw()
     {
         var values = new RandomValues(11);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
@@ -104,6 +105,7 @@ public sealed class HandoffCodecTests
 
     [Fact]
     [Trait("Pitfall", "61")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void Bytes_from_outside_never_throw()
     {
         var random = new Random(3);

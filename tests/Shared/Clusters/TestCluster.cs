@@ -84,6 +84,7 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>A node that was not started, with the given options.</summary>
     public Node Make(NodeOptions options)
     {
+        QuickLevelGuardAttribute.RefusePrivateCluster();
         int number = checked((int)options.Node.Id.Value);
         return new Node(options, _machines(number), new NodeLogger(this, number), Clocks?.Invoke(number), EffectsOf?.Invoke(number) ?? Effects);
     }

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 
@@ -13,6 +14,7 @@ namespace ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 [Trait("Seed", "5.5")]
 [Trait("Pitfall", "46")]
 [Trait("Pitfall", "47")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class HandoffPropertyTests
 {
     public static TheoryData<int, ShardingKind> Seeds

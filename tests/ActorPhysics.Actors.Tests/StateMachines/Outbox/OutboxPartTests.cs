@@ -7,6 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Outbox;
@@ -134,6 +135,7 @@ public sealed class OutboxPartTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void While_too_much_is_owed_commands_are_turned_away_and_may_come_again()
     {
         SessionId session = _group.Open(nonce: 3);

@@ -6,10 +6,12 @@ using ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 
 namespace ActorPhysics.Actors.Tests.StateMachines.Outbox;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OutboxPressureTests : INodeCapacity
 {
     private readonly ShardReplica _group =

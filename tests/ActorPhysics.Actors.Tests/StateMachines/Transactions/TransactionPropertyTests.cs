@@ -1,3 +1,5 @@
+using ActorPhysics.Testing;
+
 namespace ActorPhysics.Actors.Tests.StateMachines.Transactions;
 
 public sealed class TransactionPropertyTests
@@ -8,6 +10,7 @@ public sealed class TransactionPropertyTests
     [MemberData(nameof(Seeds))]
     [Trait("Seed", "5.5")]
     [Trait("Pitfall", "M18")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void All_parts_take_effect_or_none_whatever_is_lost_late_or_dead(int seed)
     {
         var world = new TransactionWorld(seed);

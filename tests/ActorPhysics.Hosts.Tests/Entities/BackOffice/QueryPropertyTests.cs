@@ -4,6 +4,7 @@ using System.Text;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosts.Tests.Entities.People;
 using ActorPhysics.Hosts.Tests.Entities.Shop;
+using ActorPhysics.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit.Abstractions;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
@@ -11,6 +12,7 @@ using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 namespace ActorPhysics.Hosts.Tests.Entities.BackOffice;
 
 /// <summary>Random queries from a front end, with LINQ over a list as the reference. <c>ACTORPHYSICS_SEED</c> chooses other cases.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class QueryPropertyTests(ITestOutputHelper output)
 {
     private const string Hidden = "hidden";

@@ -8,6 +8,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests.Entities.People;
 
 /// <summary>Nothing from before an erasure brings the entity back.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LateWorkTests
 {
     [Theory]
@@ -118,7 +119,6 @@ public sealed class LateWorkTests
 
     [Theory]
     [BothHosts]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_restore_to_an_earlier_time_repeats_the_later_erasures_unless_it_is_told_not_to(Host host)
     {
         await using var folders = new HostCluster(Host.Standalone, nodes: 1);

@@ -9,13 +9,13 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests.Entities.People;
 
 /// <summary>Entities come back from a backup with all that they had.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PutBackTests
 {
     private static readonly Place[] Stored = [.. Enum.GetValues<Place>().Where(place => place <= Place.Deletion && place != Place.Email)];
 
     [Theory]
     [BothHosts]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Damaged_entities_come_back_like_their_twins_as_the_dry_run_has_said(Host host)
     {
         var random = new Random((Town.Seed * 3) + (int)host);

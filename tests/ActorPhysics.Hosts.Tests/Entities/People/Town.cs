@@ -12,14 +12,12 @@ internal sealed class Town : IAsyncDisposable
     private const string Retries = "effects { min-backoff = 10 ms, max-backoff = 500 ms, max-attempts = 100000, timeout = 5 m }";
 
     private readonly TaskCompletionSource _open = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Host _host;
     private readonly int _nodes;
 
     private Town(Host host, int nodes, string settings)
     {
-        _host = host;
         _nodes = nodes;
-        string log = host == Host.Akka ? $"persistence.journal = \"actorphysics.wal\", wal {SmallLog}" : $"journal {SmallLog}";
+        string log = host == Host.Akka ? $"wal {SmallLog}" : $"journal {SmallLog}";
         Cluster = new HostCluster(host, nodes, $"{log}\n{Retries}\n{settings}")
         {
             Machines = (_, machines) => Register(machines),
@@ -64,7 +62,7 @@ internal sealed class Town : IAsyncDisposable
 
     /// <summary>The files of all nodes that have the text.</summary>
     public string[] FilesWith(string text) =>
-        [.. Enumerable.Range(1, _nodes).SelectMany(node => FileSearch.Find(Cluster.DataOf(node) + (_host == Host.Akka ? "-log" : ""), text))];
+        [.. Enumerable.Range(1, _nodes).SelectMany(node => FileSearch.Find(Cluster.DataOf(node), text))];
 
     /// <summary>Takes a backup, and returns the path of its export.</summary>
     public async Task<string> ExportAsync(string prefix = "")

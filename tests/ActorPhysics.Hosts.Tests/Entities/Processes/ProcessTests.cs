@@ -4,10 +4,12 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Processes;
+using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Processes;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ProcessTests
 {
     private volatile bool _isNextBuild;

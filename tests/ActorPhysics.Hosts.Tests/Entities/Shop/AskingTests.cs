@@ -1,4 +1,5 @@
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
@@ -6,6 +7,7 @@ public sealed class AskingTests
 {
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_reply_a_refusal_and_a_time_out_each_come_back_once(Host host)
     {
         await using HostCluster cluster = await Customers.StartAsync(host, machines => machines.AddEntity<Buyer>("buyer").AddEntity<Shelf>("shelf"));

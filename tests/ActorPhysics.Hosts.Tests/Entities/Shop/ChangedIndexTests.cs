@@ -2,11 +2,13 @@ using System.Linq.Expressions;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
 /// <summary>Queries and unique values where the stored JSON is not what this build would write, or has no sort key.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ChangedIndexTests
 {
     public enum OldPhase { Paid, Onhold, Canceled, Sent }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -15,6 +16,7 @@ public sealed class ContextTests
 {
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_trace_and_the_values_reach_the_provider_across_a_failover(Host host)
     {
         using var source = new ActivitySource($"shop-{host}");
@@ -96,6 +98,7 @@ public sealed class ContextTests
     [Theory]
     [InlineData(401, "401 wrong key, certain")]
     [InlineData(503, "503 wrong key, in doubt")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_call_that_ends_without_another_attempt_has_the_last_response(int status, string expected)
     {
         var attempted = new TaskCompletionSource();

@@ -9,12 +9,13 @@ namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
 #pragma warning disable MA0040 // The only tokens at hand are those of the web service's lifetime.
 
-public sealed class EventStreamTests
+[Collection(nameof(SharedClusters))]
+public sealed class EventStreamTests(SharedClusters clusters)
 {
     [Fact]
     public async Task A_stream_asks_not_to_be_buffered_is_never_quiet_and_outlasts_a_state_that_cannot_be_written()
     {
-        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
+        HostCluster cluster = await clusters.OfAsync(Host.Standalone);
         EntityClient entities = cluster.EntitiesOf(1);
         await using WebApplication service = await LoopbackService.StartAsync(app => app.MapGet("/", () => entities.States<CustomerState>()
             .WatchAllAsEvents(view: customer => customer.Name == "Nan" ? double.NaN : customer.Name)));

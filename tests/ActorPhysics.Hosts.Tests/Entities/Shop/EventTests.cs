@@ -6,6 +6,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Hosts.Tests.Entities.Shop.Projections;
+using ActorPhysics.Testing;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,6 +17,7 @@ public sealed class EventTests
 {
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Events_outlast_a_deletion_a_split_and_a_restart_and_come_in_order(Host host)
     {
         await using HostCluster cluster = await Customers.StartAsync(host);
@@ -48,6 +50,7 @@ public sealed class EventTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_named_consumer_goes_on_at_the_event_that_failed_and_two_never_work_at_once()
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -77,6 +80,7 @@ public sealed class EventTests
     [Theory]
     [OnDatabase(Database.Sqlite)]
     [OnDatabase(Database.Postgres)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_table_gets_each_event_once_despite_failures_and_rivals_and_is_rebuilt_by_a_new_version(Database kind)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -123,6 +127,7 @@ public sealed class EventTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_backup_after_an_erasure_has_no_trace_of_the_name_and_no_repeat_takes_effect(Host host)
     {
         await using HostCluster cluster = await Customers.StartAsync(host);

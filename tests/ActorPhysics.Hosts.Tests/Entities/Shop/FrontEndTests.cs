@@ -1,9 +1,11 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class FrontEndTests
 {
     [Theory]

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MetricTests
 {
     [Theory]

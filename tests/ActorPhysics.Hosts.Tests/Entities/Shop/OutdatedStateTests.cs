@@ -7,6 +7,7 @@ using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
 /// <summary>Queries beside states that the sweep cannot rewrite, and lists beside deleted ones.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OutdatedStateTests
 {
     [Theory]
@@ -77,7 +78,6 @@ public sealed class OutdatedStateTests
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_page_is_full_however_many_deleted_entities_precede_it()
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);

@@ -1,9 +1,11 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.Shop.FanOutTests;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OverloadedListTests
 {
     [Theory]

@@ -2,12 +2,14 @@ using System.Linq.Expressions;
 using System.Text.Json.Nodes;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
 /// <summary>Ordered indexes, with LINQ over the same objects as the reference.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class QueryTests
 {
     private static readonly DateTimeOffset Noon = new(2030, 1, 1, 12, 0, 0, TimeSpan.Zero);

@@ -1,10 +1,12 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
 /// <summary>The commands that change entities past their handlers.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class RepairTests
 {
     [Theory]

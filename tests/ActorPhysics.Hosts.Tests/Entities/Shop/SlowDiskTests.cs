@@ -6,10 +6,12 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SlowDiskTests
 {
     private static readonly int[] Nodes = [1, 2, 3];

@@ -2,11 +2,13 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
 /// <summary>A list as of a moment between the two would show the value twice.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class UniqueTimeTests
 {
     [Theory]

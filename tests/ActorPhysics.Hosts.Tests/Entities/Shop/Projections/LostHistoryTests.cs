@@ -4,11 +4,13 @@ using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Streams;
 using static ActorPhysics.Hosts.Tests.Entities.Shop.Projections.OrderTests;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop.Projections;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LostHistoryTests
 {
     // They reach every shard, so that each clock passes the positions of a lost history.

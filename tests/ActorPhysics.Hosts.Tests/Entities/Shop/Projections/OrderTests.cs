@@ -17,6 +17,7 @@ public sealed class OrderTests
     [Theory]
     [OnDatabase(Database.Sqlite)]
     [OnDatabase(Database.Postgres)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_events_of_a_transaction_come_together_and_as_they_were_recorded(Database database)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -51,6 +52,7 @@ public sealed class OrderTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_transaction_comes_after_the_events_of_an_entity_that_it_has_only_read()
     {
         await using var cluster = new HostCluster(Host.Standalone, nodes: 1)
@@ -126,6 +128,7 @@ public sealed class OrderTests
     [Theory]
     [OnDatabase(Database.Sqlite)]
     [OnDatabase(Database.Postgres)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Events_without_a_known_order_wait_until_the_table_accepts_them(Database database)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -158,6 +161,7 @@ public sealed class OrderTests
 
     /// <summary>Events of different shards keep their order only if they lie in different milliseconds.</summary>
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public Task An_erasure_far_ahead_frees_the_value_whose_release_it_has_removed() => EraseFarAheadAsync(Database.Sqlite);
 
     // Each of its 10,000 events costs several round trips.

@@ -6,6 +6,7 @@ using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Hosts.Tests.Entities.Shop.Projections.OrderTests;
@@ -17,6 +18,7 @@ public sealed class StallTests
     [Theory]
     [OnDatabase(Database.Sqlite)]
     [OnDatabase(Database.Postgres)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_rejected_event_shows_in_health_metrics_and_diagnosis_and_can_be_skipped(Database database)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -48,6 +50,7 @@ public sealed class StallTests
     [Theory]
     [OnDatabase(Database.Sqlite)]
     [OnDatabase(Database.Postgres)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task An_error_that_Apply_catches_undoes_only_its_statement(Database database)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -62,6 +65,7 @@ public sealed class StallTests
 
     [Theory]
     [OnDatabase(Database.Postgres)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_transaction_that_cannot_commit_names_its_event(Database database)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -86,6 +90,7 @@ public sealed class StallTests
     [Theory]
     [OnDatabase(Database.Sqlite)]
     [OnDatabase(Database.Postgres)]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task An_event_is_skipped_while_its_function_hangs(Database database)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
@@ -127,6 +132,7 @@ public sealed class StallTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_cluster_hears_of_a_front_end_that_cannot_read_an_event_or_reach_its_database(Host host)
     {
         await using HostCluster cluster = await Customers.StartAsync(host);
