@@ -1,9 +1,11 @@
 using System.IO.Compression;
 using ActorPhysics.Compatibility.Tests.Scenario;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Compatibility.Tests;
 
 /// <summary>The released Akka.NET host founded a group with majorities and crash-recovery, whatever its settings said.</summary>
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class IgnoredQuorumTests : IDisposable
 {
     private const string Settings = "actorphysics.group-defaults { failure-model = crash-stop, quorum { kind = flexible, election = 3, commit = 1 } }";

@@ -1,21 +1,28 @@
+using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Compatibility.Tests.Features;
 using ActorPhysics.Compatibility.Tests.Scenario;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Compatibility.Tests;
 
-/// <summary>The gate opens these data sets as the first and the latest release wrote them. Here are the releases in between.</summary>
+/// <summary>The gate opens the data sets of the first and the latest release. Here are those of the releases in between.</summary>
 [Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class IntermediateReleaseTests : IDisposable
 {
     private readonly ReleasedDataTests _data = new();
     private readonly ReleasedFeatureTests _features = new();
+    private readonly ReleasedEntityTests _entities = new();
+    private readonly ReleasedServiceTests _services = new();
 
-    public static IEnumerable<object[]> DataSets => Release.Intermediate("0.1.0", DataSet.All.Select(set => set.Name));
+    public static IEnumerable<object[]> DataSets => Release.BeforeLatest("0.2.0", DataSet.All.Select(set => set.Name));
 
-    public static IEnumerable<object[]> Stores => Release.Intermediate("0.2.0", FeatureSet.Stores);
+    public static IEnumerable<object[]> Stores => Release.BeforeLatest("0.2.0", FeatureSet.Stores);
 
-    public static IEnumerable<object[]> Hosts => Release.Intermediate("0.2.0", ["write-ahead", "akka"]);
+    public static IEnumerable<object[]> Hosts => Release.BeforeLatest("0.2.0", ["write-ahead", "akka"]);
+
+    public static IEnumerable<object[]> EntityStores => Release.BeforeLatest("0.3.0", EntityContents.Stores);
+
+    public static TheoryData<string> Services => [.. Release.Since("0.4.0")[..^1]];
 
     [Theory]
     [MemberData(nameof(DataSets))]
@@ -37,9 +44,36 @@ public sealed class IntermediateReleaseTests : IDisposable
     public Task A_backup_restores_every_kind_of_space_in_either_host(string version, string name) =>
         _features.A_backup_restores_every_kind_of_space_in_either_host(version, name);
 
+    [Theory]
+    [MemberData(nameof(EntityStores))]
+    public Task Entities_keep_their_states_indexes_receipts_and_owed_work(string version, string name) =>
+        _entities.Entities_keep_their_states_indexes_receipts_and_owed_work(version, name);
+
+    [Theory]
+    [MemberData(nameof(EntityStores))]
+    public Task A_backup_restores_all_of_that_in_either_host(string version, string name) =>
+        _entities.A_backup_restores_all_of_that_in_either_host(version, name);
+
+    [Theory]
+    [MemberData(nameof(Services))]
+    public Task The_templates_node_keeps_its_contents_and_its_followers_and_continues_its_archive(string version) =>
+        _services.The_templates_node_keeps_its_contents_and_its_followers_and_continues_its_archive(version);
+
+    [Theory]
+    [MemberData(nameof(Services))]
+    public Task A_standalone_node_keeps_its_contents_and_its_followers(string version) =>
+        _services.A_standalone_node_keeps_its_contents_and_its_followers(version);
+
+    [Theory]
+    [MemberData(nameof(Services))]
+    public Task An_archive_restores_its_last_point_and_an_earlier_time(string version) =>
+        _services.An_archive_restores_its_last_point_and_an_earlier_time(version);
+
     public void Dispose()
     {
         _data.Dispose();
         _features.Dispose();
+        _entities.Dispose();
+        _services.Dispose();
     }
 }

@@ -4,7 +4,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Compatibility.Tests;
 
 /// <summary>Our packages must leave an application with the dependencies that it would have without them.</summary>
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
 {
     // ActorPhysics.Receivers brings Npgsql and ActorPhysics.Http a Prometheus exporter. Both need newer libraries than Akka.Hosting does.
@@ -24,7 +24,6 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     public void Our_packages_depend_on_each_other_by_exact_version() => Assert.Equal(["[0.0.0-packed]"], feed.ReadOwnRanges().Distinct());
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task The_package_for_services_renames_a_member_with_or_without_the_using()
     {
         Application application = await feed.RestoreAsync(["ActorPhysics.AspNetCore"]);
@@ -37,7 +36,6 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     [Theory]
     [InlineData("linux-x64", "librocksdb.so")]
     [InlineData("linux-musl-x64", "librocksdb-musl.so")]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_service_for_one_platform_has_one_RocksDB_library(string runtime, string library)
     {
         Application application = await feed.RestoreAsync(["ActorPhysics.AspNetCore"]);
@@ -85,7 +83,6 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task An_application_cannot_use_what_is_public_only_for_our_other_packages()
     {
         Application application = await feed.RestoreAsync(["ActorPhysics.Client"]);
@@ -115,7 +112,6 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     [Theory]
     [InlineData("ActorPhysics.Akka", "-p:ActorPhysicsWarnings=true", "")]
     [InlineData("ActorPhysics.Hosting", "-p:ActorPhysicsWarnings=false", "dotnet_analyzer_diagnostic.category-ActorPhysics.severity = warning")]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task The_analyzer_reaches_an_application_and_warns_only_if_asked(string package, string property, string line)
     {
         Application application = await feed.RestoreAsync([package]);
@@ -140,7 +136,6 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_mistake_in_an_entity_breaks_only_a_build_that_asks_for_it()
     {
         Application application = await feed.RestoreAsync(["ActorPhysics.Akka"]);

@@ -14,7 +14,7 @@ public sealed class ReleasedDataTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;
 
-    public static IEnumerable<object[]> DataSets => Release.FirstAndLatest("0.1.0", DataSet.All.Select(set => set.Name));
+    public static IEnumerable<object[]> DataSets => Release.Combine(["0.1.0", Release.Latest], DataSet.All.Select(set => set.Name));
 
     [Theory]
     [MemberData(nameof(DataSets))]

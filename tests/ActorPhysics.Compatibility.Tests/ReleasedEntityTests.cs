@@ -5,10 +5,12 @@ using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Compatibility.Tests.Features;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Compatibility.Tests;
 
-/// <summary>Opens entities as the releases since 0.3.0 wrote them.</summary>
+/// <summary>Opens entities as the latest release wrote them.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReleasedEntityTests : IDisposable
 {
     private static readonly Dictionary<string, string[]> Received = new()
@@ -23,7 +25,7 @@ public sealed class ReleasedEntityTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;
 
-    public static IEnumerable<object[]> Stores => Release.Since("0.3.0", EntityContents.Stores);
+    public static IEnumerable<object[]> Stores => Release.Combine([Release.Latest], EntityContents.Stores);
 
     [Theory]
     [MemberData(nameof(Stores))]

@@ -17,15 +17,15 @@ using Akka.Actor;
 
 namespace ActorPhysics.Compatibility.Tests;
 
-/// <summary>Opens every kind of space, a Byzantine group and a backup, as the releases since 0.2.0 wrote them.</summary>
+/// <summary>Opens every kind of space, a Byzantine group and a backup, as the latest release wrote them.</summary>
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReleasedFeatureTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;
 
-    public static IEnumerable<object[]> Stores => Release.FirstAndLatest("0.2.0", FeatureSet.Stores);
+    public static IEnumerable<object[]> Stores => Release.Combine([Release.Latest], FeatureSet.Stores);
 
-    public static IEnumerable<object[]> Hosts => Release.FirstAndLatest("0.2.0", ["write-ahead", "akka"]);
+    public static IEnumerable<object[]> Hosts => Release.Combine([Release.Latest], ["write-ahead", "akka"]);
 
     [Theory]
     [MemberData(nameof(Stores))]

@@ -9,13 +9,13 @@ using static ActorPhysics.Compatibility.Tests.Service.ServiceContents;
 
 namespace ActorPhysics.Compatibility.Tests;
 
-/// <summary>Opens a service's data, its report and its archive, as the releases since 0.4.0 wrote them.</summary>
+/// <summary>Opens a service's data, its report and its archive, as the latest release wrote them.</summary>
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReleasedServiceTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;
 
-    public static TheoryData<string> Versions => [.. Release.Since("0.4.0")];
+    public static TheoryData<string> Versions => [Release.Latest];
 
     [Theory]
     [MemberData(nameof(Versions))]

@@ -44,6 +44,7 @@ public sealed class EvolvingMachineTests(ITestOutputHelper output) : IDisposable
     private readonly NodeProcesses _cluster = new(output, [.. Rows.Select(row => (row.Name, row.Machine))]);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public Task Every_documented_change_is_rolled_out_under_an_old_and_a_new_leader() => RollAsync(Current);
 
     [ReleaseTheory]

@@ -12,6 +12,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     private static readonly (string Name, string Machine)[] Tallies = [("left", "tally"), ("right", "tally")];
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public Task A_new_command_waits_until_every_member_runs_the_new_machine() => RollAsync("standalone", Current, hasEntities: false);
 
     [ReleaseTheory]
