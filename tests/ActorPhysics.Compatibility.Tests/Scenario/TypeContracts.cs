@@ -17,15 +17,19 @@ internal static class TypeContracts
 
     private static readonly string[] Libraries =
     [
-        "Actors", "Akka", "Akka.TestKit", "AspNetCore", "Checking", "Client", "Core", "Effects", "Entities", "Hosting", "Http", "Node", "Protocol",
-        "Receivers", "RocksDb", "Simulation", "Wire",
+        "Actors", "Akka", "Akka.TestKit", "AspNetCore", "Checking", "Client", "Contracts", "Core", "Effects", "Entities", "Entities.Http",
+        "Hosting", "Http", "Node", "Protocol", "Receivers", "RocksDb", "Simulation", "Wire",
     ];
 
     public static string[] Describe() =>
         [.. Libraries.Select(library => Assembly.Load($"ActorPhysics.{library}"))
             .SelectMany(assembly => assembly.GetExportedTypes().Concat(assembly.GetForwardedTypes().Where(type => type.IsVisible)))
-            .Where(type => !type.IsDefined(typeof(ExperimentalAttribute)))
+            .Where(IsForUsers)
             .SelectMany(Describe).Distinct().Order(StringComparer.Ordinal)];
+
+    /// <summary>False for a type that is marked APINTERNAL, or lies in a type or an assembly that is.</summary>
+    private static bool IsForUsers(Type type) => !type.IsDefined(typeof(ExperimentalAttribute))
+        && (type.DeclaringType is { } outer ? IsForUsers(outer) : !type.Assembly.IsDefined(typeof(ExperimentalAttribute)));
 
     private static IEnumerable<string> Describe(Type type)
     {
@@ -41,7 +45,8 @@ internal static class TypeContracts
             promises.Add(parent.Name);
         }
 
-        promises.AddRange(type.GetInterfaces().Except(type.BaseType?.GetInterfaces() ?? []).Where(each => each.IsVisible).Select(each => each.Name));
+        IEnumerable<Type> ownInterfaces = type.GetInterfaces().Except(type.BaseType?.GetInterfaces() ?? []);
+        promises.AddRange(ownInterfaces.Where(each => each.IsVisible && IsForUsers(each)).Select(each => each.Name));
         Type[] implemented = type.IsInterface ? [type, .. type.GetInterfaces()] : isInheritable ? [type] : [];
         IEnumerable<string> duties = implemented.SelectMany(each => each.GetMethods(Members)).Where(method => method.IsAbstract)
             .Select(method => $"{method.Name}({string.Join(", ", method.GetParameters().Select(parameter => parameter.ParameterType.Name))})")
