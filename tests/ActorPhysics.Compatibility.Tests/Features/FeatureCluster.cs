@@ -36,6 +36,9 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
 
     public Action<StateMachineRegistry> RegisterEntities { get; init; } = EntityContents.Register;
 
+    /// <summary>HOCON that replaces the settings which both hosts share.</summary>
+    public string Overrides { get; init; } = "";
+
     public CardService Cards { get; } = new();
 
     /// <summary>The first node's actor system; null in the standalone host.</summary>
@@ -97,6 +100,7 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
           store.memory-bytes = 32 MiB
         }
         {{(BackupFile.SettingsIn(folder) is { } restored ? File.ReadAllText(restored) : GroupsOf(node))}}
+        {{Overrides}}
         """;
 
     private string GroupsOf(int node)

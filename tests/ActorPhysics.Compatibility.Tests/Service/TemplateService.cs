@@ -61,13 +61,16 @@ internal sealed class TemplateService(WebApplication app) : IAsyncDisposable
     public static Task<TemplateService> RestoreAsync(string folder, string time = "latest", Action<ActorPhysicsOptions>? configure = null) =>
         StartInAsync(Path.Combine(folder, $"restored-{Guid.NewGuid():n}"), [$"RestoreFrom={ArchiveIn(folder)}", $"RestoreTo={time}"], configure);
 
+    public static Task WaitForArchiveAsync(EntityClient entities, string folder) =>
+        WaitForArchiveAsync(folder, () => entities.Get<Customer>("traveller").AskAsync(new Join($"{Guid.NewGuid()}", Email: null)));
+
     /// <summary>Waits for a base and two more restore points, since the first may have been under way. An idle cluster would take minutes.</summary>
-    public static async Task WaitForArchiveAsync(EntityClient entities, string folder)
+    public static async Task WaitForArchiveAsync(string folder, Func<Task> write)
     {
         await EntityContents.UntilAsync(() => Task.FromResult(LatestOf("bases") > 0));
         for (int goal = LatestOf("points") + 2; LatestOf("points") is var points && points < goal;)
         {
-            await entities.Get<Customer>("traveller").AskAsync(new Join($"{Guid.NewGuid()}", Email: null));
+            await write();
             await EntityContents.UntilAsync(() => Task.FromResult(LatestOf("points") > points));
         }
 
