@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Clustering;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
@@ -73,7 +74,7 @@ public static class PhysicsSetupExtensions
             setup = !setup.Get<DotNettySslSetup>().HasValue && RemoteTls.SetupFor(config) is { } tls ? setup.And(tls) : setup;
         }
 
-        return DatabaseSetup.AddTo(setup).And(new PhysicsSetup(registry, deliverers));
+        return DatabaseSetup.AddTo(OutageLogging.AddTo(setup)).And(new PhysicsSetup(registry, deliverers));
     }
 
     /// <summary>Adds ActorPhysics to a bootstrap setup.</summary>

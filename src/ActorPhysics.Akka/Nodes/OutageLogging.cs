@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Configuration.Hocon;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting;
@@ -10,6 +11,13 @@ namespace ActorPhysics.Akka.Nodes;
 /// <summary>Puts <see cref="RemoteOutages"/> in front of an application's loggers.</summary>
 internal static class OutageLogging
 {
+    public static ActorSystemSetup AddTo(ActorSystemSetup setup)
+    {
+        var outages = new RemoteOutages();
+        LogFilterBase[] filters = setup.Get<LogFilterSetup>() is { HasValue: true } own ? own.Value.Filters : [];
+        return setup.And(new LogFilterSetup([.. filters, new Filter(outages)])).And(outages);
+    }
+
     public static void AddTo(AkkaConfigurationBuilder builder)
     {
         var outages = new RemoteOutages();
@@ -44,8 +52,8 @@ internal static class OutageLogging
 
     private sealed class Filter(RemoteOutages outages) : LogFilterBase
     {
-        // This kind spares Akka the formatting of every other message.
-        public override LogFilterType FilterType => LogFilterType.Source;
+        // If all filters are of the kind Source, Akka prints messages without their level, time and exception.
+        public override LogFilterType FilterType => LogFilterType.Content;
 
         public override LogFilterDecision ShouldKeepMessage(LogEvent content, string? expandedMessage = null) =>
             outages.IsRepeat(content) ? LogFilterDecision.Drop : LogFilterDecision.Keep;
