@@ -166,8 +166,19 @@ public sealed class Listener(
             return;
         }
 
-        socket.NoDelay = true;
-        socket.Blocking = credentials is not null;
+        try
+        {
+            socket.NoDelay = true;
+            socket.Blocking = credentials is not null;
+        }
+        catch (SocketException cause)
+        {
+            // Some systems refuse an option on a connection that was reset. The loop would stop polling a listener that throws.
+            TransportLog.AcceptRefused(logger, remote, cause.Message);
+            socket.Dispose();
+            return;
+        }
+
         if (credentials is null)
         {
             Add(new PlainConnection(loop, socket, remote, newcomers, options, logger), limit);
