@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -59,10 +60,10 @@ internal static class NodeCommand
         NodeLogging.Announce($"node {options.OwnNode.Name} serves at {node.Address}", format);
         _ = StartingMemory.ReleaseAsync();
         await Task.WhenAny(stop.Task, node.Completion).ConfigureAwait(false);
-        if (node.Completion.IsFaulted)
+        if (node.Completion.Exception?.InnerException is { } fault)
         {
-            Console.Error.WriteLine($"error: {node.Completion.Exception!.InnerException!.Message}");
-            return ExitCodes.JournalFailed;
+            Console.Error.WriteLine($"error: {fault.Message}");
+            return fault is JournalFaultException ? ExitCodes.JournalFailed : ExitCodes.Failed;
         }
 
         await node.StopAsync().ConfigureAwait(false);

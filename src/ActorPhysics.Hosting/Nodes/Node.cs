@@ -231,7 +231,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _storage = NodeStorage.Open(_options, _logger, _disk);
         _worker = new BackgroundWorker($"{_options.OwnNode.Name}/snapshots");
         var network = new TcpNetwork(endpoint.Peers);
-        var replicas = new DiskReplicas(_storage, network, OnJournalFailed);
+        var replicas = new DiskReplicas(_storage, network, GiveUp);
         IEventLoop loop = _options.Node.Loops > 1 ? new NodeLoop(_loop, _options.OwnNode.Name, _options.Node.Loops) : _loop;
         var ports = new NodePorts(loop, loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
         {
@@ -270,6 +270,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             }));
         }
 
+        _ = WatchLoopAsync(_loop);
         NodeLog.Started(_logger, _options.OwnNode.Name, _options.Cluster.Id, Address.ToString()!, groups, Path.GetFullPath(_options.Node.DataDir));
     }
 
@@ -300,7 +301,16 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _storage = null;
     }
 
-    private void OnJournalFailed(JournalFaultException fault)
+    private async Task WatchLoopAsync(EventLoop loop)
+    {
+        await loop.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (loop.Completion.Exception?.InnerException is { } fault)
+        {
+            GiveUp(new InvalidOperationException($"the node's loop has stopped: {fault.Message}", fault));
+        }
+    }
+
+    private void GiveUp(Exception fault)
     {
         if (Interlocked.Exchange(ref _stopping, 1) == 0)
         {

@@ -34,10 +34,10 @@ internal sealed class NodeHostedService(
         {
             await _node.Completion.ConfigureAwait(false);
         }
-        catch (Actors.Replicas.JournalFaultException)
+        catch (Exception fault)
         {
-            // The node has said why in its log. A process without a journal is of no use: the host ends, and with an error.
-            Environment.ExitCode = ExitCodes.JournalFailed;
+            // The node has said why in its log. A process without its node is of no use: the host ends, and with an error.
+            Environment.ExitCode = fault is Actors.Replicas.JournalFaultException ? ExitCodes.JournalFailed : ExitCodes.Failed;
             lifetime.StopApplication();
         }
     }
