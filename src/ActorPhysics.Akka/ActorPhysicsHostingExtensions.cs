@@ -120,6 +120,7 @@ public static class ActorPhysicsHostingExtensions
         if (application is not null)
         {
             MonitoredNodes.ByApplication.AddOrUpdate(application, node);
+            NodeExit.Of(system).ReportTo(application, ServicesOf(system));
         }
 
         // A stop waits for a short start, but not for a long recovery. The actors are registered all the same: later start-up steps may ask for them.

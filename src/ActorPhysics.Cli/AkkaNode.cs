@@ -65,7 +65,8 @@ internal static class AkkaNode
 
         if (first != stop)
         {
-            Console.Error.WriteLine($"error: the actor system ended: {CoordinatedShutdown.Get(system).ShutdownReason}");
+            // The node prints the reason when its application stops.
+            services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
             return ExitCodes.Failed;
         }
 

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Collections.Immutable;
 using System.Globalization;
 using ActorPhysics.Actors.Platform;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Requests;
@@ -272,6 +273,11 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
     private void Down(ImmutableArray<string> members, string reason)
     {
         _log.Warning("The split-brain resolver downs [{0}]: {1}", string.Join(", ", members.Select(id => _members[id].Address)), reason);
+        if (members.Contains(_self, StringComparer.Ordinal))
+        {
+            NodeExit.Of(Context.System).OnDowningItself(reason);
+        }
+
         foreach (string id in members)
         {
             cluster.Down(_members[id].Address);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using ActorPhysics.Actors.Platform;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using Akka.Actor;
@@ -57,6 +58,7 @@ internal sealed class SplitDetector(PhysicsNode node, Action<string> report) : U
                 break;
             case Order.Rejoin when IsUp && Holders == 1:
                 _log.Warning("This node is the only one with replicas in its Akka cluster. It downs that cluster, to join the other after a restart");
+                NodeExit.Of(Context.System).OnDowningItself("the other nodes are in another Akka cluster");
                 foreach (Member each in _cluster.State.Members.OrderBy(each => each.Address == _cluster.SelfAddress))
                 {
                     _cluster.Down(each.Address);

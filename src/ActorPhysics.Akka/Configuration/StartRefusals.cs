@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Storage;
@@ -38,8 +39,16 @@ public static class StartRefusals
     }
 
     /// <summary>Lets a refused node give its storage back.</summary>
-    public static Task StopAsync(ActorSystem? system) =>
-        system is null ? Task.CompletedTask : Task.WhenAny(system.Terminate(), Task.Delay(StopTimeout, CancellationToken.None));
+    public static Task StopAsync(ActorSystem? system)
+    {
+        if (system is null)
+        {
+            return Task.CompletedTask;
+        }
+
+        NodeExit.Of(system).MarkReported();
+        return Task.WhenAny(system.Terminate(), Task.Delay(StopTimeout, CancellationToken.None));
+    }
 
     private static void ProbeRemoting(Config config)
     {
