@@ -97,6 +97,7 @@
 - name: Design notes
   items:
     - href: design/akka-cluster.md
+    - href: design/akka-connections.md
     - href: design/akka-fencing.md
     - href: design/akka-io.md
     - href: design/archive.md

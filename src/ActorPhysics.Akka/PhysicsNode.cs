@@ -10,6 +10,7 @@ using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Akka.Remoting;
 using ActorPhysics.Akka.Spaces;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
@@ -58,6 +59,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     internal PhysicsNode(ExtendedActorSystem system, PhysicsSetup setup)
     {
         _system = system;
+        TransportGuard.Start(system);
         system.Settings.InjectTopLevelFallback(Plugins.NodeDefaults.For(system.Settings).WithFallback(PhysicsSettings.ReferenceFor(system.Settings.Config)));
         Settings = PhysicsSettings.Read(system.Settings.Config);
         setup.Complete?.Invoke(setup, system);
@@ -98,6 +100,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         string? data = Settings.Wal?.Folder ?? Settings.SqliteJournal?.FilePath;
         _archive = ArchiveWatch.IsWanted(Settings.Options) ? new ArchiveHost(Settings.Options, data, Client, WithArchiveWatchAsync) : null;
         _ = CloseClientAsync();
+        _ = NodeExit.Of(system).FailAfterAsync(_ended.Task, "the node's actor has stopped");
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
         CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
         if (system.Settings.HasCluster)

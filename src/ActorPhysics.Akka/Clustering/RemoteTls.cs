@@ -1,6 +1,8 @@
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Remoting;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
@@ -21,6 +23,7 @@ internal sealed class RemoteTls(TlsCredentials credentials, string cluster)
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
+    private readonly HandshakeLog _refusals = new(TimeProvider.System);
     private readonly Regex _nodeName = new(
         $@"\A{string.Join("[0-9]+", credentials.Options.NodeNamePattern.Replace("{cluster}", cluster, StringComparison.Ordinal).Split("{node}").Select(Regex.Escape))}\z",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
@@ -55,7 +58,8 @@ internal sealed class RemoteTls(TlsCredentials credentials, string cluster)
         (certificate, presented, peer, _, log) =>
         {
             string? problem = certificate is null ? "it has no certificate" : ProblemWith(certificate, presented);
-            if (problem is not null)
+            string host = IPEndPoint.TryParse(peer, out IPEndPoint? caller) ? HandshakeLog.HostOf(caller) : peer;
+            if (problem is not null && _refusals.IsNews(host, problem))
             {
                 log.Warning("The connection with {0} is refused: {1}", peer, problem);
             }

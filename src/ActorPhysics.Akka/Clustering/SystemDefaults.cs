@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Akka.Remoting;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using Akka.Configuration;
 
@@ -31,10 +32,10 @@ internal static class SystemDefaults
         }
         """;
 
-    /// <summary>Whatever the application has set stays; only its lists of roles and of shutdown phases are extended.</summary>
+    /// <summary>Whatever the application has set stays; only its lists of roles, shutdown phases and transport adapters are extended.</summary>
     public static Config AddTo(Config application)
     {
-        Config config = FinalSnapshotPhase.AddTo(application.WithFallback(Remoting));
+        Config config = TransportGuard.AddTo(FinalSnapshotPhase.AddTo(application.WithFallback(Remoting)));
 
         // A singleton may load its lease before the node has added the reference file.
         config = config.WithFallback(PhysicsSettings.Reference.GetConfig("akka.coordination").Root.AtKey("coordination").Root.AtKey("akka"));

@@ -144,7 +144,18 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         return Directive.Stop;
     });
 
-    protected override void OnReceive(object message) => _loop.Iterate(_handle ??= Handle, message);
+    protected override void OnReceive(object message)
+    {
+        try
+        {
+            _loop.Iterate(_handle ??= Handle, message);
+        }
+        catch (Exception fault)
+        {
+            // A restart of this actor would close the node's storage and client for good, and the message may be a peer's.
+            _loop.LoopFault(message, fault);
+        }
+    }
 
     private void Handle(object message)
     {
