@@ -31,6 +31,7 @@ public sealed class BrokenLinkTests
         int ended = Assert.Single(Saying("the actor system ended"));
         Assert.Contains(ended, new[] { one, other });
         Assert.Equal(1, await cluster[ended].EndInputAsync());
+        Assert.Equal([ended], Saying("ended: the node has downed itself, because its link to another member is broken"));
         CliResult written = await cluster.RunAsync("put", "key", "value", "--timeout", "60");
         Assert.True(written.ExitCode == 0, $"{written}\n{cluster.Logs}");
         Assert.Equal([ended], Saying("The split-brain resolver downs"));
@@ -38,10 +39,19 @@ public sealed class BrokenLinkTests
 
     [NetworkTheory]
     [BothHosts]
-    public async Task A_split_finishes_although_the_link_between_the_config_leader_and_the_shards_leader_is_down(Host host)
+    public Task A_split_finishes_although_the_link_between_the_config_leader_and_the_shards_leader_is_down(Host host) =>
+        SplitAcrossBrokenLinkAsync(host, host == Host.Akka ? PartitionedCluster.PatientResolver : "");
+
+    [NetworkTheory]
+    [InlineData(Host.Akka)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public Task A_split_finishes_across_a_broken_link_with_remoting_alone(Host host) =>
+        SplitAcrossBrokenLinkAsync(host, PartitionedCluster.RemotingAlone);
+
+    private static async Task SplitAcrossBrokenLinkAsync(Host host, string settings)
     {
         const string Space = "actorphysics.spaces = [{ name = orders, machine = kv, shards = 1 }]";
-        await using var cluster = new PartitionedCluster(host, host == Host.Akka ? $"{Space}\nakka.cluster.split-brain-resolver.stable-after = 10 m" : Space);
+        await using var cluster = new PartitionedCluster(host, $"{Space}\n{settings}");
         await cluster.StartAllAsync();
 
         // The config group creates the space once all nodes have registered.

@@ -10,17 +10,14 @@ public sealed class SilentLinkTests
 {
     [NetworkTheory]
     [BothHosts]
-    public async Task Nodes_replace_connections_that_never_deliver_again(Host host)
-    {
-        // On a busy machine the resolver might end nodes before they have reconnected.
-        await using var cluster = new PartitionedCluster(host, host == Host.Akka ? "akka.cluster.split-brain-resolver.stable-after = 10 m" : "");
-        await cluster.StartAllAsync();
+    public Task Nodes_replace_connections_that_never_deliver_again(Host host) =>
+        StrandConnectionsAsync(host, host == Host.Akka ? PartitionedCluster.PatientResolver : "");
 
-        cluster.Network.StrandConnections();
-
-        await WriteAsync(cluster);
-        await cluster.UntilHealthyAsync();
-    }
+    [NetworkTheory]
+    [InlineData(Host.Akka)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public Task Remoting_alone_replaces_connections_that_never_deliver_again(Host host) =>
+        StrandConnectionsAsync(host, PartitionedCluster.RemotingAlone);
 
     [NetworkTheory]
     [BothHosts]
@@ -28,6 +25,7 @@ public sealed class SilentLinkTests
     public async Task A_request_makes_an_idle_group_replace_its_silent_leader_before_any_connection_times_out(Host host)
     {
         const string Akka = """
+            actorphysics.transport.idle-timeout = 10 m
             akka.remote.transport-failure-detector.acceptable-heartbeat-pause = 10 m
             akka.remote.watch-failure-detector.acceptable-heartbeat-pause = 10 m
             akka.cluster.failure-detector.acceptable-heartbeat-pause = 10 m
@@ -54,7 +52,7 @@ public sealed class SilentLinkTests
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Remoting_replaces_silent_direct_links_before_their_idle_timeout(Host host)
     {
-        await using var cluster = new PartitionedCluster(host, "actorphysics { node.direct-link = on, transport.idle-timeout = 10 m }");
+        await using var cluster = new PartitionedCluster(host, "actorphysics.transport.idle-timeout = 10 m");
         await cluster.StartAllAsync();
         await Eventually.HoldsAsync(() => Task.FromResult(cluster.Logs.AsSpan().Count("Connected with node") >= 6), () => cluster.Logs);
 
@@ -63,6 +61,17 @@ public sealed class SilentLinkTests
         await WriteAsync(cluster);
         await cluster.UntilHealthyAsync();
         Assert.Contains("nothing arrived", cluster.Logs, StringComparison.Ordinal);
+    }
+
+    private static async Task StrandConnectionsAsync(Host host, string settings)
+    {
+        await using var cluster = new PartitionedCluster(host, settings);
+        await cluster.StartAllAsync();
+
+        cluster.Network.StrandConnections();
+
+        await WriteAsync(cluster);
+        await cluster.UntilHealthyAsync();
     }
 
     private static async Task WriteAsync(PartitionedCluster cluster)

@@ -1,11 +1,16 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using ActorPhysics.Client;
+using ActorPhysics.Hosting.Tests.Transport;
+using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
-/// <summary>Nodes of either host in processes of their own, at default settings but for small journal files. Nodes are numbered from 1.</summary>
+/// <summary>
+/// Nodes of either host in processes of their own, at default settings but for small journal files. Nodes are numbered from 1.
+/// Akka.NET nodes run as in the template's manifests: with the write-ahead log, the direct link, and mutual TLS on both ports.
+/// </summary>
 internal class NodeProcesses : IAsyncDisposable
 {
     public const int Count = 3;
@@ -15,11 +20,17 @@ internal class NodeProcesses : IAsyncDisposable
 
     private const int RemotingPort = 7001;
     private const int ClientParty = 9;
+    private const string NodeNamePattern = "node-{node}.processes";
+    private const string AdminName = "admin.processes";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-processes-");
     private readonly CliProcess?[] _processes;
     private readonly NetworkNamespace? _network;
     private readonly bool _onAkka;
+
+    // Both are null for standalone nodes, which use no TLS.
+    private readonly CertificateMaker? _certificates;
+    private readonly TlsOptions? _admin;
 
     /// <param name="count">How many nodes.</param>
     /// <param name="settings">HOCON inside the section <c>actorphysics</c>, the same for all nodes.</param>
@@ -28,14 +39,17 @@ internal class NodeProcesses : IAsyncDisposable
     public NodeProcesses(int count = Count, string settings = "", bool onAkka = false, NetworkNamespace? network = null, string rootSettings = "")
     {
         (_processes, _network, _onAkka) = (new CliProcess?[count], network, onAkka);
+        _certificates = onAkka ? new CertificateMaker() : null;
+        _admin = _certificates?.Issue("admin", [AdminName]);
         Addresses = NewAddresses(ClientPort);
         Ports = [.. Addresses.Select(address => address.Port)];
         IEnumerable<string> nodes = (onAkka ? NewAddresses(RemotingPort) : Addresses).Select((address, index) =>
             string.Create(CultureInfo.InvariantCulture, $"{{ id = {index + 1}, name = n{index + 1}, address = \"{address}\" }}"));
         Write("common.conf", $$"""
+            {{(_certificates is null ? "" : ProductionSettings(_certificates, count))}}
             actorphysics {
               cluster { id = processes, nodes = [ {{string.Join(", ", nodes)}} ] }
-              {{(onAkka ? "" : "journal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }")}}
+              {{(onAkka ? "wal" : "journal")}} { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }
               snapshots.every-log-bytes = 2 MiB
               {{settings}}
             }
@@ -44,7 +58,7 @@ internal class NodeProcesses : IAsyncDisposable
         for (int node = 1; node <= count; node++)
         {
             string own = onAkka
-                ? $"node.client-address = \"{Addresses[node - 1]}\", journal.connection-string = {Quoted.Hocon($"Data Source={DataOf(node)}.db")}"
+                ? $"node.client-address = \"{Addresses[node - 1]}\", wal.dir = {Quoted.Hocon(DataOf(node))}"
                 : $"node.data-dir = {Quoted.Hocon(DataOf(node))}";
             Write($"n{node}.conf", $$"""
                 include required(file("common.conf"))
@@ -68,6 +82,10 @@ internal class NodeProcesses : IAsyncDisposable
 
     /// <summary>The addresses as the command takes them.</summary>
     public string Nodes => string.Join(',', Addresses);
+
+    private string[] TlsArguments => _admin is null
+        ? []
+        : ["--ca", _admin.AuthorityPath, "--certificate", _admin.CertificatePath, "--key", _admin.KeyPath!, "--node-name-pattern", NodeNamePattern];
 
     public string DataOf(int node) => Path.Combine(_folder.FullName, $"n{node}");
 
@@ -126,12 +144,15 @@ internal class NodeProcesses : IAsyncDisposable
         Name = "test",
         RequestTimeout = TimeSpan.FromSeconds(20),
         ConnectTimeout = SteadyLeader.ConnectTimeout,
+        Tls = _admin is null
+            ? null
+            : ClientTlsOptions.FromFiles(_admin.AuthorityPath, _admin.CertificatePath, _admin.KeyPath) with { NodeNamePattern = NodeNamePattern },
     });
 
     /// <summary>Runs a client command against the nodes.</summary>
     public Task<CliResult> RunAsync(params string[] arguments) => _network is null
-        ? Cli.RunAsync([.. arguments, "--nodes", Nodes])
-        : Cli.RunThroughAsync(_network.LauncherOf(ClientParty), [.. arguments, "--nodes", Nodes]);
+        ? Cli.RunAsync([.. arguments, "--nodes", Nodes, .. TlsArguments])
+        : Cli.RunThroughAsync(_network.LauncherOf(ClientParty), [.. arguments, "--nodes", Nodes, .. TlsArguments]);
 
     public async ValueTask DisposeAsync()
     {
@@ -141,7 +162,30 @@ internal class NodeProcesses : IAsyncDisposable
         }
 
         _network?.Dispose();
+        _certificates?.Dispose();
         _folder.Delete(recursive: true);
+    }
+
+    /// <summary>As in the manifests, the nodes share one certificate with all their names.</summary>
+    private static string ProductionSettings(CertificateMaker certificates, int count)
+    {
+        string[] names = [.. Enumerable.Range(1, count).Select(node => NodeNamePattern.Replace("{node}", $"{node}", StringComparison.Ordinal))];
+        TlsOptions files = certificates.Issue("node", names);
+        return $$"""
+            akka.remote.dot-netty.tcp.enable-ssl = on
+            actorphysics {
+              persistence.journal = "actorphysics.wal"
+              node.direct-link = on
+              access.grants = [ { client = "{{AdminName}}", role = admin } ]
+              transport.tls {
+                enabled = on
+                certificate = {{Quoted.Hocon(files.CertificatePath)}}
+                key = {{Quoted.Hocon(files.KeyPath!)}}
+                ca = {{Quoted.Hocon(files.AuthorityPath)}}
+                node-name-pattern = "{{NodeNamePattern}}"
+              }
+            }
+            """;
     }
 
     private ImmutableArray<NodeAddress> NewAddresses(int portInNetwork) => _network is null
