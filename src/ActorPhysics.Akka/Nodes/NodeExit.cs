@@ -11,7 +11,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// </summary>
 internal sealed class NodeExit : IExtension
 {
-    private const string WasTerminated = "it was terminated while the application was running";
+    private const string GuardianStopped = "its guardian has stopped without a coordinated shutdown";
 
     private readonly ExtendedActorSystem _system;
     private readonly CoordinatedShutdown _shutdown;
@@ -31,7 +31,10 @@ internal sealed class NodeExit : IExtension
     private string? Cause => _shutdown.ShutdownReason switch
     {
         null when !_system.WhenTerminated.IsCompleted => null,
-        null or CoordinatedShutdown.ActorSystemTerminateReason => WasTerminated,
+        null => GuardianStopped,
+
+        // Only the application calls ActorSystem.Terminate.
+        CoordinatedShutdown.ActorSystemTerminateReason => null,
         CoordinatedShutdown.ClusterDowningReason => _downingCause ?? "the Akka cluster has downed this member, or Akka.Cluster has stopped",
         CoordinatedShutdown.ClusterLeavingReason => "this member was told to leave the Akka cluster",
         CoordinatedShutdown.ClusterJoinUnsuccessfulReason => "it could not join its seed nodes in time",
@@ -113,7 +116,7 @@ internal sealed class NodeExit : IExtension
         // Akka.Cluster also gives downing as the reason when it stops with a system that is already terminating.
         if (_system.Guardian is ActorRefWithCell { Underlying.IsTerminated: true })
         {
-            _downingCause = WasTerminated;
+            _downingCause = GuardianStopped;
         }
         else if (_shutdown.ShutdownReason.ExitCode != ExitCodes.Done)
         {

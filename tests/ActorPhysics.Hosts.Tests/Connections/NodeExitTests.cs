@@ -58,7 +58,6 @@ public sealed class NodeExitTests
         AssertFailed(await RunAsync("RunActorPhysicsAsync", "/system/endpointManager"), 1, "Akka.Remote has stopped listening");
 
     [Theory]
-    [InlineData("RunActorPhysicsAsync", "terminate", 1, "it was terminated")]
     [InlineData("Run", "/user/actorphysics", 1, "the node's actor has stopped")]
     [InlineData("Run", "down", 255, "the Akka cluster has downed this member")]
     [Trait(TestLevel.Name, TestLevel.Full)]
@@ -67,11 +66,22 @@ public sealed class NodeExitTests
 
     [Fact]
     [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task A_service_whose_guardian_has_failed_fails_and_says_so()
+    {
+        CliResult result = await RunAsync("Run", "/user");
+
+        Assert.NotEqual(0, result.ExitCode);
+        Assert.StartsWith(Report, result.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_service_fails_also_if_Akka_ends_the_process() =>
         AssertFailed(await RunAsync("Run", "/user/actorphysics", exitClr: "on"), 1, "the node's actor has stopped");
 
     [Theory]
     [InlineData("Run", "stop")]
+    [InlineData("RunActorPhysicsAsync", "terminate")]
     [InlineData("Dispose", "none")]
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_service_that_is_stopped_or_disposed_of_succeeds(string runner, string end)
