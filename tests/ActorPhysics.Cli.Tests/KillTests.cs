@@ -22,11 +22,26 @@ public sealed class KillTests(ITestOutputHelper output)
     [Trait("Seed", "5.3")]
     public async Task No_acknowledged_write_is_lost_or_applied_twice_when_nodes_are_killed()
     {
+        await using var cluster = new NodeProcesses();
+        await KillUnderLoadAsync(cluster);
+        await CheckFoldersAsync(cluster, "history");
+    }
+
+    [Fact]
+    [Trait("Seed", "5.3")]
+    public async Task No_acknowledged_write_is_lost_or_applied_twice_when_Akka_nodes_with_TLS_are_killed()
+    {
+        await using var cluster = new NodeProcesses(onAkka: true, settings: "groups = [ { id = 1, name = main, members = [1, 2, 3] } ]");
+        await KillUnderLoadAsync(cluster);
+        await CheckFoldersAsync(cluster, "verify");
+    }
+
+    private async Task KillUnderLoadAsync(NodeProcesses cluster)
+    {
         int rounds = Setting("ACTORPHYSICS_KILL_ROUNDS", 5);
         int seed = Setting("ACTORPHYSICS_KILL_SEED", 1);
         output.WriteLine($"{rounds} rounds, seed {seed}");
         var random = new Random(seed);
-        await using var cluster = new NodeProcesses();
         await cluster.StartAllAsync();
         await using RecordingLoad load = await RecordingLoad.StartAsync(cluster, Writers);
         await using LatticeWatch watch = await LatticeWatch.StartAsync(cluster);
@@ -53,7 +68,6 @@ public sealed class KillTests(ITestOutputHelper output)
         output.WriteLine($"{load.Acknowledged} writes acknowledged, {load.Unknown} of unknown outcome, {watch.Samples} pictures of replicas");
         await load.AuditAsync();
         await StatusPicture.ReplicasAgreeAsync(cluster);
-        await HistoryHasNoContradictionAsync(cluster);
     }
 
     /// <summary>The leader by <c>status --json</c>, whose picture must keep the lattice under load, too.</summary>
@@ -72,14 +86,15 @@ public sealed class KillTests(ITestOutputHelper output)
         return leader;
     }
 
-    private static async Task HistoryHasNoContradictionAsync(NodeProcesses cluster)
+    /// <summary>Stops the nodes, and has a command search their data for a contradiction.</summary>
+    private static async Task CheckFoldersAsync(NodeProcesses cluster, string command)
     {
         for (int node = 1; node <= NodeProcesses.Count; node++)
         {
             Assert.Equal(0, await cluster.StopAsync(node));
         }
 
-        CliResult history = await Cli.RunAsync("history", cluster.DataOf(1), cluster.DataOf(2), cluster.DataOf(3));
+        CliResult history = await Cli.RunAsync(command, cluster.DataOf(1), cluster.DataOf(2), cluster.DataOf(3));
         Assert.True(history.ExitCode == 0, history.ToString());
         Assert.Equal("", history.Errors);
     }

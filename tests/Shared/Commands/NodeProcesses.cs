@@ -102,6 +102,7 @@ internal class NodeProcesses : IAsyncDisposable
     /// <summary>Ends when every replica follows a leader. A node serves clients before its peers have connected to it.</summary>
     public async Task StartAllAsync()
     {
+        QuickLevelGuardAttribute.RefusePrivateCluster();
         await Task.WhenAll(Enumerable.Range(1, _processes.Length).Select(StartAsync));
         await UntilHealthyAsync();
     }
