@@ -39,7 +39,7 @@ public sealed class RobustnessTests
         Assert.Single(await MachineSource.AnalyzeAsync(Example.Source(Example.Applying("return DateTime.Now;")))).GetMessage(System.Globalization.CultureInfo.InvariantCulture));
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Code_that_is_being_typed_does_not_make_the_analyzer_fail()
     {
         SyntaxToken[] tokens = [.. (await MachineSource.Compile(Busy).SyntaxTrees.Last().GetRootAsync()).DescendantTokens().SkipWhile(token => token.Text != "class")];
@@ -54,7 +54,7 @@ public sealed class RobustnessTests
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Long_chains_of_calls_and_aliases_end()
     {
         string calls = string.Concat(Enumerable.Range(0, 2000).Select(i => $"List<int> F{i}(List<int> list) => list.Count > 0 ? F{i + 1}(list) : F{i + 1}(F0(list));"));

@@ -37,7 +37,7 @@ public sealed class EntityRobustnessTests
         Assert.Single(await AnalyzeAsync(Compile(Handling("""Call("cards", new Charge(1));""")))).GetMessage(CultureInfo.InvariantCulture));
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Code_that_is_being_typed_does_not_make_the_analyzer_fail()
     {
         SyntaxNode root = await Compile(Busy).SyntaxTrees.Last().GetRootAsync();

@@ -85,6 +85,7 @@ public sealed class JoiningReplicaTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_leader_has_a_missing_founder_hosted_under_its_old_id_only_before_the_members_change(bool hasChanged)
     {
         await using TestCluster cluster = await new TestCluster(nodes: 4, OnFirstNode).StartAsync();

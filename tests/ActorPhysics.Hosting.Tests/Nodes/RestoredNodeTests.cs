@@ -8,7 +8,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>A node whose data folder went back stops voting, says so, and rejoins every group under a new replica id.</summary>
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class RestoredNodeTests
 {
     private const string Settings = """

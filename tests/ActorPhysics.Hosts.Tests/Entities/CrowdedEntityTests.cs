@@ -15,6 +15,7 @@ public sealed class CrowdedEntityTests(SharedClusters clusters)
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Transactions_on_one_entity_share_commits_and_each_takes_effect_once(Host host)
     {
         const int Stock = 300;

@@ -5,7 +5,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests.Entities;
 
 /// <summary>The limit is no setting, so each test takes 30 seconds without using the CPU.</summary>
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class HungHandlerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);

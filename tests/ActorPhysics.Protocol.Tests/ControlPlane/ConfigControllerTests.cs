@@ -277,14 +277,14 @@ public sealed class ConfigControllerTests
     [Theory]
     [Trait("Pitfall", "39")]
     [MemberData(nameof(Seeds))]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Groups_that_begin_anew_at_any_moment_come_back_to_their_size_and_their_handoffs_to_an_end(ulong seed) => BeginAnew(seed, lostEntries: 0);
 
     /// <summary>The survivor may lack the entries by which its group gave keys away, took them in or released a parcel.</summary>
     [Theory]
     [Trait("Pitfall", "39")]
     [MemberData(nameof(Seeds))]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Groups_that_begin_anew_without_their_last_entries_own_what_the_map_gives_them_in_the_end(ulong seed) => BeginAnew(seed, lostEntries: 3);
 
     private static void BeginAnew(ulong seed, int lostEntries)

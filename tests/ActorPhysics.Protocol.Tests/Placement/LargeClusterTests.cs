@@ -14,7 +14,7 @@ namespace ActorPhysics.Protocol.Tests.Placement;
 /// than any planner would need.
 /// </summary>
 [Trait("Seed", "5.1.2")]
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class LargeClusterTests(ITestOutputHelper output)
 {
     private const int NodeCount = 1_000;

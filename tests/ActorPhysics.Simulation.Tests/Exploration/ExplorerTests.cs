@@ -53,7 +53,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Counts_and_traces_do_not_depend_on_the_workers()
     {
         ExplorationScope scope = Calm with { Commands = 1, Crashes = 1 };

@@ -45,7 +45,7 @@ public sealed class PlantedBugTests
 
     [Fact]
     [Trait("Seed", "4.3")]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void A_leader_that_counts_copies_of_an_earlier_epoch_is_caught_in_the_scope_of_figure_8()
     {
         ExplorationReport report = Explore(ExplorationScope.FigureEight, Broken.CommitsByCounting);

@@ -5,7 +5,7 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Runs;
 
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class LogCacheRunTests
 {
     [Fact]

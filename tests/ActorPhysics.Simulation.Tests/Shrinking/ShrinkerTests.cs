@@ -39,7 +39,7 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void A_shrunken_failure_replays_from_its_text_and_tells_its_story()
     {
         SimulationResult failing = SimulationRun.Execute(StaleLease(leaseReadsPercent: 100), KeyValueWorkload.Instance);

@@ -14,7 +14,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
 /// <summary>The shards of ordinary seeds are too small to exceed the <see cref="StepBudget"/>. Here a walk through any one table would.</summary>
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class LargeShardTests
 {
     [Fact]

@@ -11,7 +11,7 @@ namespace ActorPhysics.Simulation.Tests.Spaces;
 public sealed class SnapshotIsolationRunTests
 {
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Snapshot_transactions_commit_conflict_and_skew_under_faults_and_lose_no_update()
     {
         HashSet<string> missing = ["IsolatedCommit", "IsolatedConflict", "WriteSkew"];

@@ -8,7 +8,7 @@ namespace ActorPhysics.Simulation.Tests.Spaces;
 public sealed class WorldKindsTests
 {
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void A_causal_space_outlives_a_drained_node_a_dead_node_and_a_lost_disk()
     {
         SimulationResult[] results = [.. Enum.GetValues<Replacement>().Select(what => Run(plan => plan is { HasCausalSpace: true, Nodes: 3, Replacements: [var first, ..] } && first == what))];
@@ -18,7 +18,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void A_Byzantine_group_and_a_causal_space_serve_during_every_kind_of_lasting_fault()
     {
         SimulationResult[] results = [.. Enum.GetValues<OutageKind>().Select(kind => Run(plan => plan is { HasByzantineGroup: true, HasCausalSpace: true } && plan.Outage?.Kind == kind))];
@@ -36,7 +36,7 @@ public sealed class WorldKindsTests
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Entities_outlive_a_drained_node_a_dead_node_and_a_lost_disk() => Assert.All(Enum.GetValues<Replacement>(), what =>
     {
         SimulationResult result = Run(plan => plan is { Entities: not null, Nodes: 3, Replacements: [var only] } && only == what);
