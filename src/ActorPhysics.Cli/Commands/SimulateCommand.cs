@@ -22,7 +22,8 @@ namespace ActorPhysics.Cli.Commands;
 /// <summary>Looks for bugs in simulated worlds, one seed each.</summary>
 internal static class SimulateCommand
 {
-    public static Command Create()
+    /// <param name="reports">Takes the JSON report of a search; null for standard output.</param>
+    public static Command Create(TextWriter? reports = null)
     {
         var seed = new Option<string?>("--seed") { Description = "Run this one seed." };
         var seeds = new Option<string?>("--seeds") { Description = "Run the seeds A..B, stopping at the first failure." };
@@ -162,23 +163,25 @@ internal static class SimulateCommand
             }
 
             TimeSpan? limit = minutes.Find(parsed);
+            int threadCount = Math.Max(1, parsed.GetValue(threads));
+            TextWriter? jsonOutput = parsed.GetValue(json) ? reports ?? Console.Out : null;
             if (parsed.GetValue(byzantine))
             {
                 string flags = liars is null ? " --byzantine" : $" --byzantine --faulty {liars}";
-                return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), each => BftRun.Execute(each, liars)), range, limit, parsed.GetValue(json), flags, cancellation);
+                return Search(new SeedSearch(range, threadCount, each => BftRun.Execute(each, liars)), range, limit, jsonOutput, flags, cancellation);
             }
 
             if (parsed.GetValue(causal))
             {
-                return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), CausalRun.Execute), range, limit, parsed.GetValue(json), " --causal", cancellation);
+                return Search(new SeedSearch(range, threadCount, CausalRun.Execute), range, limit, jsonOutput, " --causal", cancellation);
             }
 
             if (parsed.GetValue(escrow))
             {
-                return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), EscrowRun.Execute), range, limit, parsed.GetValue(json), " --escrow", cancellation);
+                return Search(new SeedSearch(range, threadCount, EscrowRun.Execute), range, limit, jsonOutput, " --escrow", cancellation);
             }
 
-            var search = new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), drawSpace is not null
+            var search = new SeedSearch(range, threadCount, drawSpace is not null
                 ? seed => SpaceRun.Execute(drawSpace(seed)).Outcome
                 : diagnoses ? seed => SimulatedDiagnosis.Run(draw(seed))
                 : seed => SimulationRun.Execute(draw(seed), KeyValueWorkload.Instance));
@@ -187,7 +190,7 @@ internal static class SimulateCommand
             kind += withLevels ? " --levels" : parsed.GetValue(whole) ? $" {whole.Name}" : "";
             kind += withLogCache ? " --log-cache" : "";
             kind += withDifferences ? " --differences" : "";
-            return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
+            return Search(search, range, limit, jsonOutput, diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });
         return command;
     }
@@ -213,18 +216,19 @@ internal static class SimulateCommand
         _ => throw new ArgumentException("specify what to run: --seed 7, --seeds 1..1000, --minutes 5 or --scenario FILE"),
     };
 
+    /// <param name="json">Takes the report as JSON; null prints progress and text instead.</param>
     /// <param name="kind">The option without which a seed is another run.</param>
-    private static int Search(SeedSearch search, SeedRange range, TimeSpan? limit, bool json, string kind, CancellationToken cancellation)
+    private static int Search(SeedSearch search, SeedRange range, TimeSpan? limit, TextWriter? json, string kind, CancellationToken cancellation)
     {
         SearchReport report;
-        using (json ? null : new Timer(_ => Progress(search), null, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1)))
+        using (json is not null ? null : new Timer(_ => Progress(search), null, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1)))
         {
             report = search.Run(limit, cancellation);
         }
 
-        if (json)
+        if (json is not null)
         {
-            Console.WriteLine(ReportOf(report).ToJsonString());
+            json.WriteLine(ReportOf(report).ToJsonString());
         }
         else
         {

@@ -18,9 +18,15 @@ internal static class SimulatedDiagnosis
         "sessions-lost-in-snapshot", "cliff-not-seen", "joint-is-skipped", "election-never-retried",
     ];
 
-    public static MutantPlan Narrow(MutantPlan plan) => plan.Notes is null
-        ? plan with { Only = plan.Name is null ? OnePerClass : null }
-        : throw new ArgumentException("--diagnose cannot be combined with --notes");
+    public static MutantPlan Narrow(MutantPlan plan)
+    {
+        if (plan.Notes is not null || plan.Remembers)
+        {
+            throw new ArgumentException("--diagnose cannot be combined with --notes or --remember");
+        }
+
+        return plan.IsComplete ? plan with { Only = OnePerClass } : plan;
+    }
 
     public static SimulationResult Run(SimulationPlan plan)
     {

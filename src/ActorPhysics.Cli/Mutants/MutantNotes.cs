@@ -35,7 +35,7 @@ internal sealed class MutantNotes(string path, string program, int baseSeeds, in
         Note[] notes = [.. File.ReadLines(path).Select(Parse).OfType<Note>()];
         foreach (Mutant mutant in mutants.Where(mutant => mutant.KilledBy is null))
         {
-            if (notes.LastOrDefault(note => note.Subject == SubjectOf(mutant)) is { } note)
+            if (notes.LastOrDefault(note => note.Subject == SubjectOf(mutant)) is { } note && note.Hunts.All(hunt => hunt.Problem is null))
             {
                 known.Add(mutant.Name, new MutantReport(mutant, note.Hunts));
             }

@@ -21,9 +21,21 @@ internal sealed class MutantOptions
         Description = "Save results in this file, so that an interrupted run of the same build can resume.",
     };
 
+    private readonly Option<string[]> _only = new("--only-mutants")
+    {
+        Description = "Test only the mutants with exactly these names.",
+        Arity = ArgumentArity.OneOrMore,
+        AllowMultipleArgumentsPerToken = true,
+    };
+
+    private readonly Option<bool> _remember = new("--remember")
+    {
+        Description = "First try the seed or test that last killed a mutant, then search from one starting seed. Updates tests/mutants/kills.txt.",
+    };
+
     public void AddTo(Command command)
     {
-        foreach (Option option in new Option[] { _all, _one, _baseSeeds, _budget, _notes })
+        foreach (Option option in new Option[] { _all, _one, _only, _baseSeeds, _budget, _notes, _remember })
         {
             command.Options.Add(option);
         }
@@ -33,7 +45,31 @@ internal sealed class MutantOptions
     /// <param name="threads">How many mutants at once.</param>
     public MutantPlan? PlanOf(ParseResult parsed, int threads)
     {
+        RefuseTogether(parsed, _only, _one);
+        RefuseTogether(parsed, _remember, _baseSeeds);
+        RefuseTogether(parsed, _remember, _notes);
         string? name = parsed.GetValue(_one);
-        return name is null && !parsed.GetValue(_all) ? null : new MutantPlan(name, parsed.GetValue(_baseSeeds), parsed.GetValue(_budget), threads, parsed.GetValue(_notes));
+        string[]? only = IsGiven(parsed, _only) ? parsed.GetValue(_only) : null;
+        bool remembers = parsed.GetValue(_remember);
+        if (name is null && only is null && !parsed.GetValue(_all))
+        {
+            return remembers ? throw new ArgumentException("--remember needs --mutants, --mutant or --only-mutants") : null;
+        }
+
+        return new MutantPlan(name, remembers ? 1 : parsed.GetValue(_baseSeeds), parsed.GetValue(_budget), threads, parsed.GetValue(_notes))
+        {
+            Only = only,
+            Remembers = remembers,
+        };
+    }
+
+    private static bool IsGiven(ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false };
+
+    private static void RefuseTogether(ParseResult parsed, Option one, Option other)
+    {
+        if (IsGiven(parsed, one) && IsGiven(parsed, other))
+        {
+            throw new ArgumentException($"{one.Name} cannot be combined with {other.Name}");
+        }
     }
 }

@@ -10,6 +10,9 @@ internal sealed record MutantPlan(string? Name, int BaseSeeds, int? MostSeeds, i
     /// <summary>If set, exactly these mutants are run.</summary>
     public IReadOnlyList<string>? Only { get; init; }
 
+    /// <summary>Whether each mutant's last kill is tried first, and a new one is saved in the checkout.</summary>
+    public bool Remembers { get; init; }
+
     public bool IsComplete => Name is null && Only is null;
 
     public bool Includes(string mutant) => Only?.Contains(mutant) ?? mutant.Contains(Name ?? "", StringComparison.Ordinal);

@@ -6,11 +6,21 @@ namespace ActorPhysics.Cli.Mutants;
 /// <param name="SeedsTried">The last of them showed the bug, if any did.</param>
 /// <param name="SimulatedTime">Of all seeds tried, together.</param>
 /// <param name="Kill">Null: the budget was spent and all seeds were clean.</param>
-internal sealed record Hunt(int SeedsTried, TimeSpan SimulatedTime, Kill? Kill);
+internal sealed record Hunt(int SeedsTried, TimeSpan SimulatedTime, Kill? Kill)
+{
+    /// <summary>Why the hunt proves nothing, such as a failure that also occurs without the mutation. Such a hunt has no kill.</summary>
+    public string? Problem { get; init; }
+
+    public static Hunt Inconclusive(string problem) => new(0, TimeSpan.Zero, Kill: null) { Problem = problem };
+}
 
 /// <summary>A violation.</summary>
 /// <param name="Named">What the diagnosis called it; null when it could not tell.</param>
-internal sealed record Kill(ulong Seed, FailureClass? Named, string Evidence);
+internal sealed record Kill(ulong Seed, FailureClass? Named, string Evidence)
+{
+    /// <summary>The full name of the test method that failed; null if a seed or a crash of the tests showed the bug.</summary>
+    public string? Test { get; init; }
+}
 
 /// <summary>How a mutant fared from several base seeds, so that no lucky seed makes the figure.</summary>
 internal sealed record MutantReport(Mutant Mutant, IReadOnlyList<Hunt> Hunts)

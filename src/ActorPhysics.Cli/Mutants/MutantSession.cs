@@ -6,6 +6,8 @@ namespace ActorPhysics.Cli.Mutants;
 /// <summary>Runs mutants from a terminal.</summary>
 internal static class MutantSession
 {
+    private const string Indent = "     ";
+
     /// <returns>Done when every mutant was killed within its budget each time and diagnosed correctly.</returns>
     public static async Task<int> RunAsync(MutantPlan plan, HuntSeeds hunt, TextWriter output, CancellationToken cancellation)
     {
@@ -15,6 +17,11 @@ internal static class MutantSession
         }
 
         IReadOnlyList<Mutant> mutants = [.. checkout.Mutants().Where(mutant => plan.Includes(mutant.Name))];
+        if (plan.Only?.Except(mutants.Select(mutant => mutant.Name)).FirstOrDefault() is { } unknown)
+        {
+            throw new ArgumentException($"there is no mutant '{unknown}' in tests/mutants");
+        }
+
         if (mutants.Count == 0)
         {
             throw new ArgumentException($"there is no mutant '{plan.Name}' in tests/mutants");
@@ -27,13 +34,16 @@ internal static class MutantSession
             await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{known.Count} of {mutants.Count} are already in {plan.Notes}"));
         }
 
+        RememberedKills? kills = plan.Remembers ? new RememberedKills(checkout.PathOf(RememberedKills.FileName)) : null;
+
         void Done(MutantReport report)
         {
             notes?.Add(report);
+            kills?.Add(report);
             Print(report, output, detailed: !plan.IsComplete);
         }
 
-        var run = new MutantRun(checkout, hunt, plan);
+        var run = new MutantRun(checkout, hunt, plan, kills);
         foreach (MutantReport report in await run.RunAsync([.. mutants.Where(mutant => !known.ContainsKey(mutant.Name))], Done, cancellation))
         {
             known.Add(report.Mutant.Name, report);
@@ -53,9 +63,21 @@ internal static class MutantSession
     private static void Print(MutantReport report, TextWriter output, bool detailed)
     {
         output.WriteLine(MutantTable.Line(report));
-        foreach (Hunt hunt in report.Hunts.Where(hunt => detailed && hunt.Kill is not null))
+        foreach (Hunt hunt in report.Hunts)
         {
-            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"     seed {hunt.Kill!.Seed}: {hunt.Kill.Named?.ToString() ?? "none"}: {hunt.Kill.Evidence}"));
+            if (hunt.Problem is { } problem)
+            {
+                PrintDetail(problem);
+            }
+            else if (detailed && hunt.Kill is { } kill)
+            {
+                PrintDetail(report.Mutant.KilledBy is null
+                    ? string.Create(CultureInfo.InvariantCulture, $"seed {kill.Seed}: {kill.Named?.ToString() ?? "none"}: {kill.Evidence}")
+                    : kill.Evidence);
+            }
         }
+
+        // Every line is indented, so that no script takes one for a verdict.
+        void PrintDetail(string text) => output.WriteLine(Indent + text.ReplaceLineEndings(output.NewLine + Indent));
     }
 }

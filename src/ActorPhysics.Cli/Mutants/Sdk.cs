@@ -18,6 +18,9 @@ internal static class Sdk
 
     public static string Compiler => LatestCompiler.Value;
 
+    public static string TestRunner => Latest(Path.Combine(Root, "sdk"), "vstest.console.dll")
+        ?? throw new MutantException($"there is no SDK with a test runner under {Root}");
+
     /// <summary>The assemblies of the framework and of the packages that mutated projects use. Some of Akka.NET's dependencies redefine the compiler's attributes.</summary>
     public static IEnumerable<string> PlatformAssemblies() => ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
         .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)

@@ -5,9 +5,7 @@ namespace ActorPhysics.Cli.Mutants;
 /// <summary>A copy of a built program in which a mutant's assemblies took the place of the real ones. It is deleted with this object.</summary>
 internal sealed class TestBuild : IDisposable
 {
-    private TestBuild(Mutant mutant, DirectoryInfo folder) => (Mutant, Folder) = (mutant, folder);
-
-    public Mutant Mutant { get; }
+    private TestBuild(DirectoryInfo folder) => Folder = folder;
 
     public DirectoryInfo Folder { get; }
 
@@ -18,7 +16,7 @@ internal sealed class TestBuild : IDisposable
     /// <exception cref="MutantException">The mutant does not apply, or does not compile.</exception>
     public static async Task<TestBuild> CreateAsync(Checkout checkout, Mutant mutant, string program, CancellationToken cancellation)
     {
-        var build = new TestBuild(mutant, Directory.CreateTempSubdirectory($"actorphysics-{mutant.Name}-"));
+        var build = new TestBuild(Directory.CreateTempSubdirectory($"actorphysics-{mutant.Name}-"));
         try
         {
             Copy(new DirectoryInfo(program), build.Folder);

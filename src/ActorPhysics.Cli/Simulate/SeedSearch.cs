@@ -26,7 +26,7 @@ internal sealed class SeedSearch(SeedRange seeds, int threads, Func<ulong, Simul
         var workers = new Thread[threads];
         for (int i = 0; i < threads; i++)
         {
-            workers[i] = new Thread(() => Work(limit, cancellation)) { Name = $"simulation {i}" };
+            workers[i] = new Thread(() => Work(limit, cancellation)) { Name = $"simulation {i}", IsBackground = true };
             workers[i].Start();
         }
 
