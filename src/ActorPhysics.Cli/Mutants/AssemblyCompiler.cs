@@ -14,37 +14,49 @@ internal sealed class AssemblyCompiler(Checkout checkout)
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
+    private static readonly string[] Options =
+    [
+        "-nologo", "-target:library", "-nullable:enable", "-langversion:latest", "-optimize+", "-deterministic+", "-unsafe+",
+        "-nostdlib+", "-warn:0", "-nowarn:APINTERNAL", "-features:run-nullable-analysis=never", "-skipanalyzers+",
+    ];
+
     /// <summary>A compiler that keeps running is several times faster. A checkout's mutants have their own, which no other build can block.</summary>
     private string ServerName => $"actorphysics-mutants-{XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(checkout.Root)):x8}";
 
     /// <param name="replaced">Texts of source files, by their path from the root.</param>
-    /// <param name="binaries">Holds the assemblies that the project refers to.</param>
-    /// <param name="output">The assembly to write.</param>
+    /// <param name="binaries">Holds the assemblies that the project refers to, and gets the new one.</param>
     /// <exception cref="MutantException">It does not compile; the message is the compiler's.</exception>
     public async Task CompileAsync(
-        string project, ImmutableSortedDictionary<string, string> replaced, string binaries, string output, CancellationToken cancellation)
+        Mutant mutant, string project, ImmutableSortedDictionary<string, string> replaced, string binaries, CancellationToken cancellation)
     {
         DirectoryInfo scratch = Directory.CreateTempSubdirectory("actorphysics-mutant-");
         try
         {
-            List<string> options =
+            Input[] inputs =
             [
-                "-nologo", "-target:library", "-nullable:enable", "-langversion:latest", "-optimize+", "-deterministic+", "-unsafe+",
-                "-nostdlib+", "-warn:0", "-nowarn:APINTERNAL", "-features:run-nullable-analysis=never", "-skipanalyzers+", $"-out:\"{output}\"",
+                .. ReferencesOf(project, binaries).Select(path => new Input("-r:", path)),
+                .. Sdk.GeneratorsOf(checkout.PathOf($"src/{project}")).Select(path => new Input("-analyzer:", path)),
+                .. checkout.ResourcesOf(project).Select(resource => new Input("-resource:", resource.File, $",{resource.Name}")),
+                .. SourcesOf(project).Select(file => new Input("", Locate(file, replaced, scratch))),
             ];
-            options.AddRange(ReferencesOf(project, binaries).Select(path => $"-r:\"{path}\""));
-            options.AddRange(Sdk.GeneratorsOf(checkout.PathOf($"src/{project}")).Select(path => $"-analyzer:\"{path}\""));
-            options.AddRange(checkout.ResourcesOf(project).Select(resource => $"-resource:\"{resource.File}\",{resource.Name}"));
-            options.AddRange(SourcesOf(project).Select(file => $"\"{Locate(file, replaced, scratch)}\""));
-            string response = Path.Combine(scratch.FullName, "options.rsp");
-            await File.WriteAllLinesAsync(response, options, cancellation);
+            string key = KeptAssembly.KeyOf([Sdk.Compiler, .. Options, .. inputs.Select(input => input.Suffix)], inputs.Select(input => input.File));
+            var kept = new KeptAssembly(checkout.PathOf($"artifacts/mutants/{mutant.Name}/{project}"), key);
+            string output = Path.Combine(binaries, project + ".dll");
+            if (kept.TryCopyTo(output))
+            {
+                return;
+            }
 
+            string response = Path.Combine(scratch.FullName, "options.rsp");
+            await File.WriteAllLinesAsync(response, [.. Options, $"-out:\"{output}\"", .. inputs.Select(input => input.Argument)], cancellation);
             string[] arguments = [$"-shared:{ServerName}", $"-keepalive:{ServerIdleSeconds}", "-noconfig", "@" + response];
             ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, arguments, Patience, cancellation);
             if (compiler.ExitCode != 0)
             {
                 throw new MutantException($"{project} does not compile: {compiler.Output.Trim()} {compiler.Errors.Trim()}");
             }
+
+            kept.ReplaceWith(output);
         }
         finally
         {
@@ -84,4 +96,10 @@ internal sealed class AssemblyCompiler(Checkout checkout)
         .OrderByDescending(File.GetLastWriteTimeUtc)
         .Select(path => Path.GetDirectoryName(path)!)
         .FirstOrDefault() ?? throw new MutantException($"{projectFolder} was never built");
+
+    /// <summary>A file that the compiler reads, with what stands before and after it on the command line.</summary>
+    private sealed record Input(string Option, string File, string Suffix = "")
+    {
+        public string Argument => $"{Option}\"{File}\"{Suffix}";
+    }
 }

@@ -40,7 +40,7 @@ internal sealed class TestBuild : IDisposable
         // The one that others refer to comes first: fewer references stand below it.
         foreach (string project in texts.Keys.Select(Checkout.ProjectOf).Distinct(StringComparer.Ordinal).OrderBy(name => checkout.ReferencesOf(name).Count))
         {
-            await compiler.CompileAsync(project, texts, binaries, Path.Combine(binaries, project + ".dll"), cancellation);
+            await compiler.CompileAsync(mutant, project, texts, binaries, cancellation);
         }
     }
 
