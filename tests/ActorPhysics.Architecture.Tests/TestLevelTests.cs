@@ -19,7 +19,7 @@ public sealed partial class TestLevelTests
 
         Assert.Contains($">{Name}!={Gate}&amp;{Name}!={Full}<", Read("Directory.Build.props"), StringComparison.Ordinal);
         Assert.Contains($"run_tests ActorPhysics.sln --filter \"{Name}!={Full}\"", Read(".ci/run"), StringComparison.Ordinal);
-        Assert.Contains($"run_tests ActorPhysics.sln --filter \"{Name}={Full}\"", Read(".ci/full"), StringComparison.Ordinal);
+        Assert.Contains($"run_tests \"tests/$1\" --filter \"{Name}={Full}\"", Read(".ci/full"), StringComparison.Ordinal);
     }
 
     [Fact]
