@@ -4,7 +4,6 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Architecture.Tests;
 
 /// <summary>Edits a copy of the checkout in which all of <c>.ci/full</c> has passed, and looks at what is due again.</summary>
-[Trait(TestLevel.Name, TestLevel.Gate)]
 [Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class FullCheckKeyTests(FullCheckKeyTests.PassedCheckout checkout) : IClassFixture<FullCheckKeyTests.PassedCheckout>
 {

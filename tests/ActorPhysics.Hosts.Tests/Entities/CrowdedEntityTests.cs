@@ -15,45 +15,12 @@ public sealed class CrowdedEntityTests(SharedClusters clusters)
 
     [Theory]
     [BothHosts]
+    public Task Transactions_on_one_entity_share_commits_and_each_takes_effect_once(Host host) => SellOutAsync(host, "small-stock", stock: 30);
+
+    [Theory]
+    [BothHosts]
     [Trait(TestLevel.Name, TestLevel.Full)]
-    public async Task Transactions_on_one_entity_share_commits_and_each_takes_effect_once(Host host)
-    {
-        const int Stock = 300;
-        HostCluster cluster = await clusters.OfAsync(host);
-        EntityClient[] nodes = [.. Enumerable.Range(1, 2).Select(node => cluster.EntitiesOf(node).WithTimeout(4 * Patience))];
-        await nodes[0].Get<Wallet>("stock").AskAsync(new Fill(StateBytes: 3000, ReplyBytes: 0));
-        await nodes[0].Get<Wallet>("stock").AskAsync(new Add(Stock));
-        await using IAsyncEnumerator<EntityChange<WalletState>> watch = nodes[1].States<WalletState>().WatchAsync("stock").GetAsyncEnumerator();
-        await watch.MoveNextAsync().AsTask().WaitAsync(Patience);
-
-        long?[] left = await Task.WhenAll(Enumerable.Range(0, Stock + 20).Select(BuyAsync));
-
-        Assert.Equal(Enumerable.Range(0, Stock).Select(each => (long)each), left.OfType<long>().Order());
-        EntityPage<WalletState> buyers = await nodes[0].States<WalletState>().ListAsync("buyer-", limit: 1000);
-        Assert.Equal(Stock, buyers.Items.Values.Sum(buyer => buyer.Cents));
-        for (long expected = Stock - 1; expected >= 0; expected--)
-        {
-            await watch.MoveNextAsync().AsTask().WaitAsync(Patience);
-            Assert.Equal(expected, watch.Current.State!.Cents);
-        }
-
-        async Task<long?> BuyAsync(int number)
-        {
-            try
-            {
-                // Each buyer is in several transactions at once, and every other one has a key.
-                return await nodes[number % 2].TransactAsync(number % 4 < 2 ? $"buy-{number}" : null, number, async transaction =>
-                {
-                    await transaction.Get<Wallet>($"buyer-{number % 100}").AskAsync(new Add(1));
-                    return await transaction.Get<Wallet>("stock").AskAsync(new Add(-1));
-                });
-            }
-            catch (RefusedException)
-            {
-                return null;
-            }
-        }
-    }
+    public Task Hundreds_of_contending_transactions_each_take_effect_once(Host host) => SellOutAsync(host, "large-stock", stock: 300);
 
     [Fact]
     public async Task A_body_that_hangs_at_a_hot_entity_holds_back_no_other()
@@ -124,5 +91,43 @@ public sealed class CrowdedEntityTests(SharedClusters clusters)
         Assert.Equal(1, idle.Count(watch => watch.IsCompleted));
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(idle));
+    }
+
+    private async Task SellOutAsync(Host host, string shelf, int stock)
+    {
+        HostCluster cluster = await clusters.OfAsync(host);
+        EntityClient[] nodes = [.. Enumerable.Range(1, 2).Select(node => cluster.EntitiesOf(node).WithTimeout(4 * Patience))];
+        await nodes[0].Get<Wallet>(shelf).AskAsync(new Fill(StateBytes: 3000, ReplyBytes: 0));
+        await nodes[0].Get<Wallet>(shelf).AskAsync(new Add(stock));
+        await using IAsyncEnumerator<EntityChange<WalletState>> watch = nodes[1].States<WalletState>().WatchAsync(shelf).GetAsyncEnumerator();
+        await watch.MoveNextAsync().AsTask().WaitAsync(Patience);
+
+        long?[] left = await Task.WhenAll(Enumerable.Range(0, stock + 20).Select(BuyAsync));
+
+        Assert.Equal(Enumerable.Range(0, stock).Select(each => (long)each), left.OfType<long>().Order());
+        EntityPage<WalletState> buyers = await nodes[0].States<WalletState>().ListAsync($"{shelf}-buyer-", limit: 1000);
+        Assert.Equal(stock, buyers.Items.Values.Sum(buyer => buyer.Cents));
+        for (long expected = stock - 1; expected >= 0; expected--)
+        {
+            await watch.MoveNextAsync().AsTask().WaitAsync(Patience);
+            Assert.Equal(expected, watch.Current.State!.Cents);
+        }
+
+        async Task<long?> BuyAsync(int number)
+        {
+            try
+            {
+                // Each buyer is in several transactions at once, and every other one has a key.
+                return await nodes[number % 2].TransactAsync(number % 4 < 2 ? $"{shelf}-{number}" : null, number, async transaction =>
+                {
+                    await transaction.Get<Wallet>($"{shelf}-buyer-{number % (stock / 3)}").AskAsync(new Add(1));
+                    return await transaction.Get<Wallet>(shelf).AskAsync(new Add(-1));
+                });
+            }
+            catch (RefusedException)
+            {
+                return null;
+            }
+        }
     }
 }
