@@ -1,5 +1,4 @@
 using System.Reflection;
-using ActorPhysics.Entities;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Testing;
 using Xunit.Sdk;
