@@ -22,8 +22,10 @@ namespace ActorPhysics.Cli.Commands;
 /// <summary>Looks for bugs in simulated worlds, one seed each.</summary>
 internal static class SimulateCommand
 {
+    public static Command Create() => Create(reports: null);
+
     /// <param name="reports">Takes the JSON report of a search; null for standard output.</param>
-    public static Command Create(TextWriter? reports = null)
+    public static Command Create(TextWriter? reports)
     {
         var seed = new Option<string?>("--seed") { Description = "Run this one seed." };
         var seeds = new Option<string?>("--seeds") { Description = "Run the seeds A..B, stopping at the first failure." };
