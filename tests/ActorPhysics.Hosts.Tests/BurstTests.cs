@@ -88,10 +88,13 @@ public sealed class BurstTests
         Assert.Equal(0, client.GetCore().Spaces.LostConnections);
     }
 
-    [Fact]
-    public async Task A_small_request_passes_a_burst_inside_an_Akka_cluster()
+    [Theory]
+    [InlineData(Host.Akka)]
+    [InlineData(Host.AkkaSql)]
+    public async Task A_small_request_passes_a_burst_inside_an_Akka_cluster(Host host)
     {
-        await using HostCluster cluster = await new HostCluster(Host.Akka, nodes: 2, "groups = [{ id = 1, name = main, members = [1] }, { id = 2, name = config, machine = config, members = [1] }]")
+        const string Groups = "groups = [{ id = 1, name = main, members = [1] }, { id = 2, name = config, machine = config, members = [1] }]";
+        await using HostCluster cluster = await new HostCluster(host, nodes: 2, Groups)
             .StartAsync();
         var kv = new KvClient(cluster.SystemOf(2).GetActorPhysics().Client, Main);
         await kv.PutAsync("large", new byte[500_000], CommandLine.Patience);

@@ -62,7 +62,7 @@ public sealed class ByzantineGroupTests
     [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Answers_that_together_exceed_a_frame_of_Akka_Remote_arrive_one_by_one()
     {
-        await using var cluster = new HostCluster(Host.Akka, nodes: 4);
+        await using var cluster = new HostCluster(Host.AkkaSql, nodes: 4);
         TestKeys keys = await TestKeys.CreateAsync(Path.Combine(cluster.Folder, "keys"), "signed");
         cluster.Overrides = node => keys.SettingsOf(node) + $$"""
             akka.remote.dot-netty.tcp.maximum-frame-size = 128000b

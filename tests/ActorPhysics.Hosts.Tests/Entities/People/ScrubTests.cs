@@ -115,7 +115,7 @@ public sealed class ScrubTests
     [Fact]
     public async Task A_journal_in_a_database_is_not_called_clean()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Akka, nodes: 1) { Machines = (_, all) => Town.Register(all) }.StartAsync();
+        await using HostCluster cluster = await new HostCluster(Host.AkkaSql, nodes: 1) { Machines = (_, all) => Town.Register(all) }.StartAsync();
         await cluster.EntitiesOf(1).Get<Person>("anna").AskAsync(new Forget());
 
         CliResult scrub = await cluster.RunAsync("entities", "scrub");
