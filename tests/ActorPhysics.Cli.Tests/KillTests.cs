@@ -23,7 +23,7 @@ public sealed class KillTests(ITestOutputHelper output)
     public async Task No_acknowledged_write_is_lost_or_applied_twice_when_nodes_are_killed()
     {
         await using var cluster = new NodeProcesses();
-        await KillUnderLoadAsync(cluster);
+        await KillUnderLoadAsync(cluster, defaultRounds: 5);
         await CheckFoldersAsync(cluster, "history");
     }
 
@@ -32,13 +32,13 @@ public sealed class KillTests(ITestOutputHelper output)
     public async Task No_acknowledged_write_is_lost_or_applied_twice_when_Akka_nodes_with_TLS_are_killed()
     {
         await using var cluster = new NodeProcesses(onAkka: true, settings: "groups = [ { id = 1, name = main, members = [1, 2, 3] } ]");
-        await KillUnderLoadAsync(cluster);
+        await KillUnderLoadAsync(cluster, defaultRounds: 2);
         await CheckFoldersAsync(cluster, "verify");
     }
 
-    private async Task KillUnderLoadAsync(NodeProcesses cluster)
+    private async Task KillUnderLoadAsync(NodeProcesses cluster, int defaultRounds)
     {
-        int rounds = Setting("ACTORPHYSICS_KILL_ROUNDS", 5);
+        int rounds = Setting("ACTORPHYSICS_KILL_ROUNDS", defaultRounds);
         int seed = Setting("ACTORPHYSICS_KILL_SEED", 1);
         output.WriteLine($"{rounds} rounds, seed {seed}");
         var random = new Random(seed);

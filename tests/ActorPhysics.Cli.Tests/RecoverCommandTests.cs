@@ -5,7 +5,7 @@ namespace ActorPhysics.Cli.Tests;
 
 /// <summary>A group that lost its quorum is begun anew by an operator, with real processes.</summary>
 [Trait("Pitfall", "39")]
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class RecoverCommandTests
 {
     private const string ThreeOfFour = "groups = [ { id = 1, name = main, members = [1, 2, 3] } ]";

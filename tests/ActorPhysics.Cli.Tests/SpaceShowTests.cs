@@ -17,7 +17,7 @@ namespace ActorPhysics.Cli.Tests;
 /// shards, all five nodes and more kills; <c>ACTORPHYSICS_SHOW_SEED</c> chooses other moments for the kills.
 /// </summary>
 [Trait("Seed", "5.1")]
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class SpaceShowTests(ITestOutputHelper output)
 {
     private const string Space = "show";
@@ -28,7 +28,6 @@ public sealed class SpaceShowTests(ITestOutputHelper output)
     [Fact]
     [Trait("Pitfall", "46")]
     [Trait("Pitfall", "47")]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task History_stays_linearizable_while_a_space_is_split_merged_drained_its_nodes_are_replaced_and_its_config_leader_is_killed()
     {
         int seed = int.TryParse(Environment.GetEnvironmentVariable("ACTORPHYSICS_SHOW_SEED"), CultureInfo.InvariantCulture, out int given) ? given : 1;

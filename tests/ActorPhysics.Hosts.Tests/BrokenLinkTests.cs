@@ -39,6 +39,7 @@ public sealed class BrokenLinkTests
 
     [NetworkTheory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public Task A_split_finishes_although_the_link_between_the_config_leader_and_the_shards_leader_is_down(Host host) =>
         SplitAcrossBrokenLinkAsync(host, host == Host.Akka ? PartitionedCluster.PatientResolver : "");
 

@@ -8,7 +8,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class ReplacedDiskTests
 {
     private const string ConfigOnThirdNode = """
@@ -19,7 +19,6 @@ public sealed class ReplacedDiskTests
     [Theory]
     [BothHosts]
     [InlineData(Host.AkkaSql)]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_wiped_node_rejoins_its_groups_after_every_founder_was_replaced(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, settings: "spaces = [{ name = orders, shards = 1 }]").StartAsync();
@@ -44,7 +43,6 @@ public sealed class ReplacedDiskTests
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_wiped_node_rejoins_when_no_other_founders_node_has_a_replica()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 4, ConfigOnThirdNode).StartAsync();

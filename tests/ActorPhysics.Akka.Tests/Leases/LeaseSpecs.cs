@@ -111,7 +111,7 @@ public sealed class LeaseSpecs
     }
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Under_lease_majority_the_record_of_a_dead_holder_does_not_down_the_majority()
     {
         // The resolver gives the lease's group half of stable-after to answer, and a busy machine needs seconds.

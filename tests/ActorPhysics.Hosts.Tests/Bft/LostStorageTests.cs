@@ -8,7 +8,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Bft;
 
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class LostStorageTests
 {
     private static readonly GroupId Group = new(1);
@@ -60,7 +60,6 @@ public sealed class LostStorageTests
     [Theory]
     [InlineData(Host.Standalone)]
     [InlineData(Host.AkkaSql)]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_member_votes_on_without_its_snapshots_and_manifest_and_misses_its_journal_by_itself(Host host)
     {
         await using var cluster = new HostCluster(host, nodes: 4);

@@ -7,7 +7,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests.Template;
 
 /// <summary>Runs a copy of the template's program from which files of RocksDB are missing.</summary>
-[Trait(TestLevel.Name, TestLevel.Gate)]
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class EntityStorageTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-storage-");
@@ -28,7 +28,6 @@ public sealed class EntityStorageTests : IDisposable
     }
 
     [UnixFact]
-    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_space_in_memory_opens_without_the_native_library_and_every_start_says_so()
     {
         await using (CliProcess first = Start(without: "rocksdb"))

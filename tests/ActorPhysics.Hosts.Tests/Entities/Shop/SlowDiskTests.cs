@@ -57,6 +57,7 @@ public sealed class SlowDiskTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Other_groups_go_on_while_a_shard_has_more_changes_than_can_wait_for_its_checkpoint(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, "store.memory-bytes = 16 MiB")
