@@ -40,13 +40,29 @@ internal sealed class RemoteTls(TlsCredentials credentials, string cluster)
         try
         {
             NodeOptions options = PhysicsSettings.Read(config).Options;
-            return options.Transport.Tls.Enabled
-                ? new RemoteTls(new TlsCredentials(options.Transport.Tls.ToOptions(), NullLogger.Instance), GroupPlan.ClusterOf(options.Cluster).ToString()).ToSetup()
-                : null;
+            if (!options.Transport.Tls.Enabled)
+            {
+                return null;
+            }
+
+            var credentials = new TlsCredentials(options.Transport.Tls.ToOptions(), NullLogger.Instance);
+            RefuseIfExpired(credentials);
+            return new RemoteTls(credentials, GroupPlan.ClusterOf(options.Cluster).ToString()).ToSetup();
         }
         catch (TransportConfigurationException wrong)
         {
             throw new PhysicsConfigurationException(wrong.Message);
+        }
+    }
+
+    /// <summary>Akka.Remote refuses it too, but with a crash that does not name the file.</summary>
+    private static void RefuseIfExpired(TlsCredentials credentials)
+    {
+        DateTime end = credentials.Current.OwnCertificate.NotAfter.ToUniversalTime();
+        if (end < DateTime.UtcNow)
+        {
+            throw new PhysicsConfigurationException(FormattableString.Invariant(
+                $"The certificate '{credentials.Options.CertificatePath}' expired on {end:u}. Renew it, or correct the clock."));
         }
     }
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Clustering;
+using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Tests.Transport;
 using ActorPhysics.Hosting.Transport;
@@ -44,6 +45,24 @@ public sealed class RemoteTlsSpecs
             // An identity without a subject comes from the stranger's own dead letters.
             Assert.IsType<Warning>(await stranger.FishForMessageAsync(message => message is ActorIdentity { Subject: not null } || $"{message}".Contains(cause, StringComparison.Ordinal), Patience));
         }
+    }
+
+    [Fact]
+    public void An_expired_certificate_is_refused_by_its_file()
+    {
+        using var certificates = new CertificateMaker();
+        TlsOptions files = certificates.Issue("old", ["node-1.shop"], expired: true);
+        BootstrapSetup setup = BootstrapSetup.Create().WithConfig($$"""
+            akka.remote.dot-netty.tcp.enable-ssl = on
+            actorphysics.transport.tls {
+              enabled = true, node-name-pattern = "node-{node}.shop", ca = {{HoconTree.Quote(files.AuthorityPath)}}
+              certificate = {{HoconTree.Quote(files.CertificatePath)}}, key = {{HoconTree.Quote(files.KeyPath!)}}
+            }
+            """);
+
+        var refusal = Assert.Throws<PhysicsConfigurationException>(() => setup.WithActorPhysics(_ => { }));
+
+        Assert.Contains($"'{files.CertificatePath}' expired on", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
