@@ -77,7 +77,16 @@ public sealed class TlsCredentials
             string now = Fingerprint();
             if (now != _seen)
             {
-                _material = Load();
+                TlsMaterial loaded = Load();
+                if (CertificateProblems.Validity(loaded.OwnCertificate) is { } problem
+                    && CertificateProblems.Validity(_material.OwnCertificate) is null)
+                {
+                    // The files stay unseen, so a certificate that is not yet valid is taken once it is.
+                    TransportLog.CertificatesStale(_logger, $"the certificate in {_options.CertificatePath} {problem}");
+                    return;
+                }
+
+                _material = loaded;
                 _seen = now;
                 LogLoaded();
             }
