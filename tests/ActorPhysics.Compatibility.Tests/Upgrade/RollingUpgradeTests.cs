@@ -75,11 +75,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         await entities.CheckArchiveAsync(cluster.Folder);
 
         // No commit was lost or applied twice, no abort took effect, and both groups saw the same order.
-        // A commit that its client learned of only after a timeout has no results, and accounts for one of the counts.
-        string[] commits = [.. outcomes.SelectMany(line => line.Split(';'))];
-        string[] results = [.. commits.Where(result => result.Length > 0)];
-        Assert.InRange(results.Length, commits.Length / 2, commits.Length);
-        Assert.Distinct(results);
-        Assert.Empty(results.Except(Enumerable.Range(1, commits.Length).Select(count => $"{count} {count}")));
+        string[] results = [.. outcomes.SelectMany(line => line.Split(';')).OrderBy(result => result.Length).ThenBy(result => result, StringComparer.Ordinal)];
+        Assert.Equal(Enumerable.Range(1, results.Length).Select(count => $"{count} {count}"), results);
     }
 }
