@@ -1,7 +1,5 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosts.Tests.Entities;
-using ActorPhysics.Hosts.Tests.Entities.Shop;
 
 namespace ActorPhysics.Hosts.Tests;
 
@@ -26,13 +24,9 @@ public sealed class SharedClusters : IAsyncLifetime
         // The cluster does not belong to the test that happens to need it first.
         using (ExecutionContext.SuppressFlow())
         {
-            return Task.Run(EntityCluster.New(host, Register).StartAsync);
+            return Task.Run(EntityCluster.New(host).StartAsync);
         }
     }
-
-    private static void Register(int node, StateMachineRegistry machines) => machines
-        .AddEntity<Wallet>("wallet")
-        .AddEntity<Customer>("customer");
 }
 
 [CollectionDefinition(nameof(SharedClusters))]

@@ -288,7 +288,7 @@ public sealed class EntityTests(SharedClusters clusters)
         {
             Assert.Contains("\"owner\":\"other\"", await cluster.SucceedsAsync("entities", "get", "wallet", "found/12"));
             Assert.Equal(9, (await cluster.SucceedsAsync("entities", "list", "wallet", "--prefix", "found/1", "--json")).Trim().Split('\n').Length);
-            Assert.Matches("the types are: .*wallet", (await cluster.RunAsync("entities", "get", "walet", "a")).ToString());
+            Assert.Contains("the types are: wallet", (await cluster.RunAsync("entities", "get", "walet", "a")).ToString());
         }
 
         static async Task<string> AllAsync(Func<string?, Task<EntityPage<WalletState>>> read, string? token = null)

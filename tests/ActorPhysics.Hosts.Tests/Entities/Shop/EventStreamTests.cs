@@ -1,5 +1,6 @@
 using ActorPhysics.Entities;
 using ActorPhysics.Http;
+using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -9,13 +10,13 @@ namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
 #pragma warning disable MA0040 // The only tokens at hand are those of the web service's lifetime.
 
-[Collection(nameof(SharedClusters))]
-public sealed class EventStreamTests(SharedClusters clusters)
+[Trait(TestLevel.Name, TestLevel.Gate)]
+public sealed class EventStreamTests
 {
     [Fact]
     public async Task A_stream_asks_not_to_be_buffered_is_never_quiet_and_outlasts_a_state_that_cannot_be_written()
     {
-        HostCluster cluster = await clusters.OfAsync(Host.Standalone);
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
         EntityClient entities = cluster.EntitiesOf(1);
         await using WebApplication service = await LoopbackService.StartAsync(app => app.MapGet("/", () => entities.States<CustomerState>()
             .WatchAllAsEvents(view: customer => customer.Name == "Nan" ? double.NaN : customer.Name)));
