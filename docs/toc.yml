@@ -58,6 +58,7 @@
     - href: operations/processes.md
     - href: operations/diagnosis.md
     - href: operations/clocks.md
+    - href: operations/partial-failures.md
     - href: operations/continuous-backup.md
     - href: operations/backup.md
     - href: operations/verify.md
@@ -132,6 +133,7 @@
     - href: design/scheduler.md
     - href: design/http-keys.md
     - href: design/overload.md
+    - href: design/fitness.md
     - href: design/persistence-plugins.md
     - href: design/postgresql.md
     - href: design/primary-backup.md

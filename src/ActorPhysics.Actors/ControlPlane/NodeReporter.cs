@@ -80,6 +80,11 @@ public sealed class NodeReporter : ITimerTarget
 
     internal Func<bool> HasWrongClock { get; init; } = () => false;
 
+    internal Func<bool> IsOnProbation { get; init; } = () => false;
+
+    /// <summary>While it holds, no report is sent.</summary>
+    internal Func<bool> IsAbsent { get; init; } = () => false;
+
     internal Func<IEnumerable<GroupId>> DeclinedGroups { get; init; } = () => [];
 
     internal IExpectedShards? Shards { get; init; }
@@ -111,7 +116,7 @@ public sealed class NodeReporter : ITimerTarget
 
         Wait(_interval);
         _isNews = _isUnderWay;
-        if (!_isUnderWay)
+        if (!_isUnderWay && !IsAbsent())
         {
             Report(hops: 0);
         }
@@ -145,6 +150,7 @@ public sealed class NodeReporter : ITimerTarget
             DeclinesLeaders = declinesLeaders,
             DeclinedGroups = declinesLeaders ? [] : [.. DeclinedGroups()],
             HasWrongClock = HasWrongClock(),
+            IsOnProbation = IsOnProbation(),
             KnowsSetReplicas = true,
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));

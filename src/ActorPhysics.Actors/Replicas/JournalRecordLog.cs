@@ -48,6 +48,9 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     /// <summary>The last record that was appended in this run.</summary>
     public JournalSequence Last { get; private set; }
 
+    /// <summary>The first record that waits for the disk; null if none does, or if the disk has answered that it is full.</summary>
+    public JournalSequence? OldestOpen => _open.Count == 0 || IsDiskFull ? null : _open.Peek().First;
+
     public bool IsDurable(JournalSequence record) => !_open.TryPeek(out (JournalSequence First, JournalRecord[] Records) oldest) || oldest.First > record;
 
     public void Append(RecordNumber first, IReadOnlyList<HistoryEvent> records)

@@ -156,6 +156,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     internal ChangeWaiters Waiters => _waiters ??= new ChangeWaiters(this, Loop);
 
+    internal ReplicaWaits Waits => field ??= new ReplicaWaits(_engine, _log, _prefetcher);
+
     internal bool HasCaughtUp => _catchUp.HasCaughtUp;
 
     internal bool IsDiskFull => !IsStopped && _log.IsDiskFull;
@@ -392,6 +394,12 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 break;
             case FoundingAllowedMail:
                 _engine.Step(new FoundingAllowed(Loop.Now));
+                break;
+            case CandidacyMail candidacy:
+                _engine.Step(new CandidacyChanged(Loop.Now, candidacy.StandsLast));
+                break;
+            case StepDownMail:
+                _engine.Step(new StepDownRequested(Loop.Now));
                 break;
             case GroupFoundMail found:
                 _transport.TrySend(found.Holder, _engine.Stepper.InquiryForAnyMember());

@@ -59,6 +59,15 @@ internal sealed class ReplacementMail(ReplicaId lost, ReplicaId replacement) : R
 /// <inheritdoc cref="FoundingAllowed"/>
 internal sealed class FoundingAllowedMail : ReplicaMail;
 
+/// <inheritdoc cref="CandidacyChanged"/>
+internal sealed class CandidacyMail(bool standsLast) : ReplicaMail
+{
+    public bool StandsLast { get; } = standsLast;
+}
+
+/// <inheritdoc cref="StepDownRequested"/>
+internal sealed class StepDownMail : ReplicaMail;
+
 /// <summary>Tells an empty founder that its group runs on another node, which can prove that the founder is lost or removed.</summary>
 internal sealed class GroupFoundMail(NodeId holder) : ReplicaMail
 {

@@ -100,6 +100,9 @@ public sealed record NodeSettings
     /// <summary>Whether the config group may place replicas on this node.</summary>
     public bool TakesReplicas { get; init; } = true;
 
+    /// <summary>Whether the node watches for being slow or stalled, reports that, and gives up its leaders then.</summary>
+    public bool JudgesFitness { get; init; } = true;
+
     /// <summary>How long a new group or space that does not serve keeps the node unready. During a rollout it may need the nodes that come later.</summary>
     [Within("0 s", "1 d")]
     public TimeSpan FoundingTimeout { get; init; } = TimeSpan.FromSeconds(30);

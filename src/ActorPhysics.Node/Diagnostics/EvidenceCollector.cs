@@ -15,6 +15,7 @@ namespace ActorPhysics.Hosting.Diagnostics;
 internal sealed class EvidenceCollector(NodeCore node)
 {
     private const int MaxConsumers = 20;
+    private static readonly TimeSpan SlowForAnyDisk = TimeSpan.FromMilliseconds(150);
 
     private readonly TlsCredentials? _credentials = CredentialsOf(node);
 
@@ -27,7 +28,7 @@ internal sealed class EvidenceCollector(NodeCore node)
     public NodeEvidence Read(GroupId only, StatusOperation asked, AccessPolicy? asker) => node.AllReplicas(only).Aggregate(
         new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Unlinked])
         {
-            SlowWrite = Journal.SlowWrite,
+            SlowWrite = node.Fitness.LastingSync >= SlowForAnyDisk ? node.Fitness.LastingSync : TimeSpan.Zero,
             Certificate = Certificate,
             Room = (node.Capacity.Reading.MemoryRoomBytes, node.Capacity.Reading.DiskRoomBytes),
             Consumers = only != default ? []

@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Fitness;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Diagnostics;
@@ -8,6 +9,7 @@ namespace ActorPhysics.Hosting.Diagnostics;
 /// <summary>Everyday trouble of nodes: the problems of <see cref="Health"/> with advice, and what only the evidence shows.</summary>
 internal static class NodeRules
 {
+    private const string SeePartialFailures = "See docs/operations/partial-failures.md.";
     private const string DiskAdvice = "Check the disk or database and what else uses it, reduce the write load, or move the replicas away with 'actorphysics drain'.";
 
     public static IEnumerable<Suspicion> Check(Survey survey, TimeSpan certificateWarning) =>
@@ -44,6 +46,8 @@ internal static class NodeRules
             ProblemKind.ClusterSplit => As("Two Akka clusters", "Stop all members of the smaller one, then start them again. See docs/akka-cluster.md.").AtOnce(),
             ProblemKind.FoundedTwice => As("Founded twice", "Copy the storage of all nodes, then do what it says. A restart does not help.").AtOnce(),
             ProblemKind.WrongClock => As("Wrong clock", "Correct the clock; no restart is needed. See docs/operations/clocks.md.").AtOnce(),
+            ProblemKind.SlowNode => As("Node slow", $"Remove the cause; no restart is needed. {SeePartialFailures}").AtOnce(),
+            ProblemKind.StalledNode => As("Node stalled", $"Check its disk or database, and stop no other node. {SeePartialFailures}").AtOnce(),
             ProblemKind.Archive =>
                 As("Continuous backup", "Do what it says; writes go on meanwhile. See docs/operations/continuous-backup.md.").AtOnce(),
             ProblemKind.StalledConsumer => As(
@@ -64,16 +68,17 @@ internal static class NodeRules
     private static bool IsLinked(NodeId node, Survey survey) =>
         survey.Answers.Any(status => status.Evidence?.Unlinked.Contains(node) == false && status.Nodes.Any(known => known.Node == node));
 
+    /// <summary>For disks that are all slow alike, and for nodes that do not judge their fitness.</summary>
     private static IEnumerable<Suspicion> Disk(NodeStatus status)
     {
-        if (status.DiskShortage.Length > 0)
+        if (status.DiskShortage.Length > 0 || status.Problems.Any(problem => problem.Unfitness != FitnessLevel.Fit))
         {
             yield break;
         }
 
         if (status.Evidence is { SlowWrite: var slow } && slow > TimeSpan.Zero)
         {
-            yield return new Finding("Slow disk", default, $"every recent journal write of {status.Node} took {slow.TotalMilliseconds:0} ms or more", DiskAdvice).IfLasting(status.Node);
+            yield return new Finding("Slow disk", default, $"the recent journal writes of {status.Node} took {slow.TotalMilliseconds:0} ms or more", DiskAdvice).IfLasting(status.Node);
         }
 
         foreach (LocalReplica replica in LocalReplica.AllOf(status).Where(replica => replica.Outage is null && replica.Status.Durable < replica.Status.Appended))

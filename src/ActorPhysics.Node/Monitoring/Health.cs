@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Fitness;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Monitoring;
@@ -47,6 +48,9 @@ internal enum ProblemKind
     NotServing,
     FoundedTwice,
     WrongClock,
+    SlowNode,
+    StalledNode,
+    StalledQuorum,
 
     /// <summary>Owed work is late, given up or paused. Nodes and replicas are not at fault.</summary>
     Backlog,
@@ -112,7 +116,7 @@ public sealed class Health
         ]);
     }
 
-    /// <summary>A cluster is unhealthy if a group has no leader that a commit quorum follows, or no commit quorum with free disk space.</summary>
+    /// <summary>A cluster is unhealthy if a group has no leader that a commit quorum follows, or no commit quorum that can store.</summary>
     /// <param name="answers">The status of every node that answered.</param>
     /// <param name="expectedGroups">Groups that are known to exist, even if none of these nodes hosts them.</param>
     public static Health OfCluster(IReadOnlyCollection<NodeStatus> answers, IEnumerable<GroupId>? expectedGroups = null)
@@ -174,7 +178,8 @@ public sealed class Health
     private static bool IsShard(GroupId group) => group.CompareTo(GroupCharter.FirstMadeGroup) >= 0;
 
     private static bool SparesUsers(HealthProblem problem) =>
-        problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup || IsShard(problem.Group);
+        problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup or ProblemKind.StalledQuorum
+        || IsShard(problem.Group);
 
     /// <summary>
     /// No other node could serve a shard that has lost its quorum. A replica that has not caught up since its node started still holds up a rollout.
@@ -196,6 +201,12 @@ public sealed class Health
         }
 
         IEnumerable<HealthProblem> problems = Leaderless(group.Replicas, HealthLevel.Degraded).Concat(OutOfSync(group.Leader, HealthLevel.Unhealthy));
+        if (!group.CanCommit(group.Replicas.Where(replica => !replica.Node.IsStalled)))
+        {
+            string description = $"group '{group.Name}' has no quorum without its stalled nodes";
+            return problems.Append(new(HealthLevel.Unhealthy, description) { Kind = ProblemKind.StalledQuorum, Group = group.Id });
+        }
+
         return group.CanCommit(group.Replicas.Where(replica => replica.Node.DiskShortage.Length == 0))
             ? problems
             : problems.Append(new(HealthLevel.Unhealthy, $"group '{group.Name}' has no quorum with free disk space") { Kind = ProblemKind.NoRoomOnQuorum });
@@ -247,6 +258,8 @@ public sealed class Health
             {
                 Kind = problem switch
                 {
+                    { Unfitness: FitnessLevel.Slow } => ProblemKind.SlowNode,
+                    { Unfitness: FitnessLevel.Stalled } => ProblemKind.StalledNode,
                     { IsOfClock: true } => ProblemKind.WrongClock,
                     { IsOfArchive: true } => ProblemKind.Archive,
                     { Stall.Length: > 0 } => ProblemKind.StalledConsumer,

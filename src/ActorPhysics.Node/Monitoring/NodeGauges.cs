@@ -3,6 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Fitness;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Monitoring;
@@ -39,6 +40,7 @@ internal sealed class NodeGauges(NodeCore node)
         meter.CreateObservableGauge("actorphysics.quota.limit", () => Quotas(node.Capacity.MaxMemoryBytes, MaxStateBytes, disk: null), "By", "The quotas of memory, and of each group's state.");
         meter.CreateObservableGauge("actorphysics.consumer.lag", ConsumerLag, "{event}", "On a leader, how far a named consumer is behind in its slowest stream.");
         meter.CreateObservableGauge("actorphysics.direct_link.up", DirectLinks, "{link}", "1 while the direct link with a peer is connected, 0 while Akka.Remote replaces it.");
+        meter.CreateObservableGauge("actorphysics.unfit", Unfitness, "{level}", "For each reason: 1 if it makes the node slow, 2 if stalled.");
         AddOfNode("health", "{level}", "0 is healthy, 1 degraded, and 2 not ready.", sample => (int)sample.Health);
         AddOfNode("clock.offset", "s", "How far the node's wall clock is ahead of the majority's.", _ => node.Clock.Verdict.ReportedLeadMs / 1000.0);
         AddOfNode("certificate.expiry", "s", "The time until a certificate of the node's chain expires.", sample => sample.CertificateLeft?.TotalSeconds);
@@ -72,6 +74,14 @@ internal sealed class NodeGauges(NodeCore node)
         node.Capacity.Reading.MemoryRoomBytes,
         MaxStateBytes - sample.Replicas.Where(replica => replica.Status.Group != node.Options.Config.Group).Max(replica => (long?)replica.Status.StateBytes),
         node.Capacity.Reading.DiskRoomBytes);
+
+    private IEnumerable<Measurement<int>> Unfitness()
+    {
+        FitnessVerdict verdict = node.Fitness.VerdictFromOutside;
+        return Enum.GetValues<Delay>().Select(reason => new Measurement<int>(
+            reason == verdict.Cause ? (int)verdict.Level : 0,
+            new KeyValuePair<string, object?>("reason", reason.ToString().ToLowerInvariant())));
+    }
 
     private IEnumerable<Measurement<double>> DirectLinks() =>
         (ReadNode()?.DirectLinks ?? []).Select(link => new Measurement<double>(link.IsUp ? 1 : 0, new KeyValuePair<string, object?>("peer", $"{link.Peer.Value}")));

@@ -19,7 +19,7 @@ internal static class StopCheck
         bool canReassign = Array.Exists(groups, group => group.Leader is { } leader && group.Id == leader.Node.ConfigGroup);
         IEnumerable<string> needing = groups.Where(group => Needs(group, node, canReassign)).Select(group => group.Leader is null
             ? $"group '{group.Name}' has no leader with a quorum, and {node} is one of its members"
-            : $"group '{group.Name}' has no quorum without {node}");
+            : $"group '{group.Name}' has no quorum without {node}{StallsBeside(node, group)}");
 
         IEnumerable<string> alone = answers.SelectMany(LocalReplica.OfAllKinds).Where(replica => !replica.NeedsLeader)
             .GroupBy(replica => replica.Group.Name)
@@ -31,8 +31,13 @@ internal static class StopCheck
         return needing.Concat(alone).Concat(unseen.Select(group => $"no replica of group {group} answers, and {node} may hold one"));
     }
 
-    private static bool IsOtherAndFit(LocalReplica replica, NodeId node) =>
-        replica.Node.Node != node && replica is { Outage: null, Group.Fitness: ReplicaFitness.Fit, Node.DiskShortage.Length: 0 };
+    private static bool IsOtherAndFit(LocalReplica replica, NodeId node) => replica.Node.Node != node
+        && replica is { Outage: null, Group.Fitness: ReplicaFitness.Fit, Node: { DiskShortage.Length: 0, CannotStore: false } };
+
+    private static string StallsBeside(NodeId node, GroupView view) => string.Concat(
+        from replica in view.Replicas
+        where replica.Node.Node != node && replica.Node.CannotStore
+        select $", as {replica.Node.Node} waits for its disk");
 
     /// <param name="canReassign">Whether the config group works, which takes a stopped node out of a primary-backup group's in-sync set.</param>
     private static bool Needs(GroupView group, NodeId node, bool canReassign)

@@ -157,7 +157,7 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
                 node.Router.Forget(_handover);
             }
 
-            _handover = new LeadershipHandover();
+            _handover = new LeadershipHandover(node.Fitness.Shedding);
             _handoverEnd = node.Loop.Now + HandoverLife;
             node.Router.Admit(_handover);
             node.Reporter?.Nudge();

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Fitness;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -14,16 +15,18 @@ internal sealed class LeaderFitness(NodeCore node)
     public static IEnumerable<GroupId> UnfitGroupsOf(NodeCore node) =>
         Hosted(node).Where(group => group.Fitness != ReplicaFitness.Fit).Select(group => group.Id);
 
+    public bool DeclinesAll() =>
+        IsCatchingUp() || node.IsStopping || node.ClockWatch.IsOutvoted || node.Fitness.Verdict.Level == FitnessLevel.Stalled;
+
     /// <summary>
     /// A replica that applies its backlog slows the other groups on its loop, so a node that has just started takes no leader at all.
     /// That time is bounded, because one replica may never catch up.
     /// </summary>
-    public bool DeclinesAll()
+    public bool IsCatchingUp()
     {
         _firstReport ??= node.Loop.Now;
         bool hasJustStarted = node.Loop.Now - _firstReport.Value < CatchUpPatience;
-        return node.IsStopping || node.ClockWatch.IsOutvoted
-            || (hasJustStarted && Hosted(node).Any(group => group.Fitness == ReplicaFitness.CatchingUp));
+        return hasJustStarted && Hosted(node).Any(group => group.Fitness == ReplicaFitness.CatchingUp);
     }
 
     private static IEnumerable<HostedGroup> Hosted(NodeCore node) => node.Replicas.All.Where(group => group.RetiredBecause is null);

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Fitness;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Requests;
@@ -8,7 +9,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Transfers the leadership of all groups that a node leads, or comes to lead, while it stops or its clock is wrong.</summary>
-internal sealed class LeadershipHandover : Requester
+internal sealed class LeadershipHandover(LeaderShedding shedding) : Requester
 {
     // Nodes that stop together would otherwise pass a group back and forth.
     private const int MaxTransfersPerGroup = 2;
@@ -20,7 +21,7 @@ internal sealed class LeadershipHandover : Requester
     /// <summary>Call it on the loop. The handover is over when no request is pending.</summary>
     public static LeadershipHandover Begin(NodeCore node)
     {
-        var handover = new LeadershipHandover();
+        var handover = new LeadershipHandover(node.Fitness.Shedding);
         node.Handover = handover;
         node.Reporter?.Nudge();
         node.Router.Admit(handover);
@@ -60,7 +61,7 @@ internal sealed class LeadershipHandover : Requester
         }
 
         _transfers[replica.Group] = (replica.Epoch, count + 1);
-        if (replica.TryTell(new TransferMail(new RequestToken(Id, ++_lastRequest), default), MailClass.Request))
+        if (replica.TryTell(new TransferMail(new RequestToken(Id, ++_lastRequest), shedding.FitSuccessorOf(replica)), MailClass.Request))
         {
             Pending++;
         }

@@ -17,6 +17,7 @@ using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Hosting.Fitness;
 using ActorPhysics.Hosting.Founding;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
@@ -54,6 +55,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Origins = new GroupOrigins(options, ports.Registry);
         LogCache = new LogCache(options.Limits.LogCacheBytes, ports.Pool);
         Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Resources, ports.Logger);
+        Fitness = new FitnessWatch(this);
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
         Foundings = new LocalFoundings(this);
@@ -149,6 +151,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public NodeClock Clock => Ports.Clock;
 
     public ClockWatch ClockWatch => field ??= new ClockWatch(this);
+
+    public FitnessWatch Fitness { get; }
+
+    public LeaderFitness LeaderFitness => field ??= new LeaderFitness(this);
 
     public Scrubber Scrubber => field ??= new Scrubber(this);
 
@@ -273,6 +279,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         FoundingWatch.Start();
         new FoundingConsent(this).Start();
         ClockWatch.Start();
+        Fitness.Start();
         Archive?.Start();
         Scrubber.Start();
 
@@ -292,6 +299,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public void OnPeerDisconnected(NodeId node, string reason)
     {
         _links.Notify(node, connected: false);
+        Fitness.Peers.Forget(node);
         Requests.OnLinkLost(node, reason);
     }
 
@@ -348,7 +356,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)))
     {
         IsConnected = peer => Ports.Network.IsConnected(peer),
-        DeclinesLeaders = new LeaderFitness(this).DeclinesAll,
+        DeclinesLeaders = LeaderFitness.DeclinesAll,
+        IsOnProbation = () => Fitness.IsOnProbation,
+        IsAbsent = () => Fitness.IsAsGoodAsDown,
         HasWrongClock = () => ClockWatch.IsOutvoted,
         DeclinedGroups = () => LeaderFitness.UnfitGroupsOf(this),
         Shards = Options.Node.TakesReplicas ? ExpectedShards : null,

@@ -12,6 +12,7 @@ using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Fitness;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Scrubbing;
@@ -58,6 +59,8 @@ internal sealed record NodePorts(
     public Func<string, RestoreFolder> RestoreFolderAt { get; init; } = static path => new RestoreFolder(path);
 
     public IResourceMeter Resources { get; init; } = new ResourceMeter();
+
+    public INodeSensors Sensors { get; init; } = MachineSensors.OfProcess;
 
     /// <summary>Takes the place of the registered and configured deliverers, if set.</summary>
     public (IEffectCarrier Carrier, string[] Destinations)? Effects { get; init; }

@@ -52,6 +52,7 @@ internal sealed class StatusReporter(NodeCore node)
             GrowsConfigGroup = node.Control?.Policy.GrowsConfigGroup ?? false,
             Archive = node.Archive?.Status,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
+            CannotStore = !node.Fitness.CanStore,
             Application = only == default ? node.Entities?.Build ?? "" : "",
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
             Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],
@@ -92,6 +93,7 @@ internal sealed class StatusReporter(NodeCore node)
             : [];
         return spaces.Where(space => space.Stage == SpaceStage.Founding)
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
+            .Concat(node.Fitness.Problems)
             .Concat(node.FoundingWatch.Problems)
             .Concat(node.ClockWatch.Problems)
             .Concat(node.Archive?.Problems ?? [])

@@ -31,6 +31,9 @@ internal sealed class NodeSight
     /// <inheritdoc cref="NodeReport.HasWrongClock"/>
     public bool HasWrongClock { get; set; }
 
+    /// <inheritdoc cref="NodeReport.IsOnProbation"/>
+    public bool IsOnProbation { get; set; }
+
     /// <inheritdoc cref="NodeReport.KnowsSetReplicas"/>
     public bool KnowsSetReplicas { get; set; }
 
@@ -130,6 +133,7 @@ internal sealed class ClusterSight
         sight.Claim = (report.Name, report.Address);
         sight.DeclinesLeaders = report.DeclinesLeaders;
         sight.HasWrongClock = report.HasWrongClock;
+        sight.IsOnProbation = report.IsOnProbation;
         sight.KnowsSetReplicas = report.KnowsSetReplicas;
         sight.DeclinedGroups = [.. report.DeclinedGroups];
         sight.IsWhole |= report.IsWhole;

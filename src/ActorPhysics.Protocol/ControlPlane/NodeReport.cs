@@ -44,6 +44,9 @@ public sealed record NodeReport(
     /// <summary>Whether a majority contradicts its clock. It then declines leaders, and still holds copies as well as any node.</summary>
     internal bool HasWrongClock { get; init; }
 
+    /// <summary>It is or was slow or stalled, and gets no leaders. That may last, so it holds up no split and no growth.</summary>
+    internal bool IsOnProbation { get; init; }
+
     /// <summary>The groups whose replicas there are unfit to lead. Empty while it declines all leaders.</summary>
     internal ImmutableArray<GroupId> DeclinedGroups { get; init; } = [];
 

@@ -118,7 +118,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
 
     /// <summary>The planner must know of these. It would otherwise choose the same transfer each time, and none that can succeed.</summary>
     private bool IsUnfitLeader(GroupId group, NodeId node) =>
-        IsResting(group) || desk.Sight.Nodes.GetValueOrDefault(node)?.DeclinedGroups.Contains(group) == true;
+        IsResting(group) || (desk.Sight.Nodes.GetValueOrDefault(node) is { } sight && (sight.IsOnProbation || sight.DeclinedGroups.Contains(group)));
 
     private ClusterView? View()
     {

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Replication;
 using ActorPhysics.Protocol.Line.Roles;
 
@@ -18,6 +19,9 @@ public sealed partial class LineReplica
 
     /// <inheritdoc cref="Role.Obstacle"/>
     internal string? Obstacle => _role?.Obstacle;
+
+    /// <inheritdoc cref="CandidacyChanged"/>
+    internal bool StandsLast => _state.StandsLast;
 
     private bool IsAssigned => _state.Configuration.Quorums.IsAssigned;
 
@@ -62,6 +66,16 @@ public sealed partial class LineReplica
     /// <inheritdoc/>
     void IRoleSwitch.Lead(AuthorityCertificate authority, Assignment? assignment) =>
         Become(new LeaderRole(_state, this, authority, assignment), assignment is null ? $"elected: {authority}" : $"assigned: {assignment}");
+
+    private void StepDown()
+    {
+        if (_role is LeaderRole leader)
+        {
+            // Followers that sleep would not miss it.
+            leader.OnDisturbed();
+            Follow(_state.Epoch, ReplicaId.None, "its node is stalled");
+        }
+    }
 
     private void Retire(string reason)
     {

@@ -171,6 +171,12 @@ public sealed partial class LineReplica : IRoleSwitch
             case LoadChanged load:
                 _state.Allowance = load.Allowance;
                 break;
+            case CandidacyChanged candidacy:
+                _state.StandsLast = candidacy.StandsLast;
+                break;
+            case StepDownRequested:
+                StepDown();
+                break;
             case FoundingAllowed:
                 (_role as PreCandidateRole)?.OnFoundingAllowed();
                 break;

@@ -56,7 +56,8 @@ internal sealed class CausalPart : IWorldPart
     public bool IsServedSince(WorldTime since) => _clients.LastServed >= since;
 
     /// <summary>If no node was free, the operator has removed a dead member without a successor. The one that is left may be the silent node.</summary>
-    public bool IsServedInOutage(WorldTime since) => IsServedSince(since) || (_run.Plan.Outage?.Kind == OutageKind.SilentNode && Space is { Members.Length: 1 });
+    public bool IsServedInOutage(WorldTime since) =>
+        IsServedSince(since) || (_run.Plan.Outage?.Kind is OutageKind.SilentNode or OutageKind.HungDisk && Space is { Members.Length: 1 });
 
     public void Finish()
     {

@@ -56,6 +56,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
             ExportPipe = UnboundedPipe,
             RestoreFolderAt = _ => cluster.RestoreFolder,
             Resources = this,
+            Sensors = new SimulatedSensors(node),
             StoreFolder = "/store",
             Store = new StorePorts
             {
@@ -70,8 +71,8 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
                     return ended;
                 },
                 Waits = null,
-                IsDiskSlow = () => node.Condition.Slowness > 1,
-                Prefetchers = pool,
+                IsDiskSlow = () => node.Condition.Slowness > 1 || node.Condition.Reads.Hangs,
+                Prefetchers = new SimulatedWorker(this, isSerial: false) { Gate = node.Condition.Reads },
             },
             Effects = (this, [EmittingMachine.Destination]),
         };

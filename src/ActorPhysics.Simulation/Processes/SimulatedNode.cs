@@ -50,6 +50,7 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
     public ProcessVersion Version { get; private set; }
     public bool IsPaused => _pausedUntil > cluster.Events.Now;
     public TimeSpan Stall => Clock.Stall;
+    public TimeSpan PausedInAll { get; private set; }
 
     /// <summary>The replicas that the process runs, or the last one ran, in the order of their start.</summary>
     public IReadOnlyList<SimulatedReplica> Replicas => _replicas;
@@ -145,7 +146,12 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
         _known.ForEach(replica => replica.Subject.RollBack());
     }
 
-    public void Pause(TimeSpan duration) => _pausedUntil = WorldTime.Max(_pausedUntil, cluster.Events.Now + duration);
+    public void Pause(TimeSpan duration)
+    {
+        WorldTime from = WorldTime.Max(_pausedUntil, cluster.Events.Now);
+        _pausedUntil = WorldTime.Max(_pausedUntil, cluster.Events.Now + duration);
+        PausedInAll += _pausedUntil - from;
+    }
 
     public void Drift(int partsPerMillion)
     {

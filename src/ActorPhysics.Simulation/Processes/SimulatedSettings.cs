@@ -22,7 +22,7 @@ internal static class SimulatedSettings
         return Defaults with
         {
             Cluster = Defaults.Cluster with { Nodes = [.. listed.Select(node => new ClusterNodeSettings { Id = node, Name = $"n{node.Value}", Address = AddressOf(node) })] },
-            Node = Defaults.Node with { Id = self },
+            Node = Defaults.Node with { Id = self, JudgesFitness = false },
             Groups = [],
             Protocol = Defaults.Protocol with
             {

@@ -11,11 +11,13 @@ internal sealed class SimulatedWorker(NodeProcess process, bool isSerial) : IBac
 {
     private WorldTime _lastDue;
 
+    public DiskGate Gate { get; init; } = process.Node.Condition.Writes;
+
     public void Start(IBackgroundJob job, IEventLoop home)
     {
         SimulatedCluster cluster = process.Node.Cluster;
         WorldTime due = cluster.Events.Now + (cluster.Plan.Disk.SnapshotLatency * process.Node.Condition.Slowness);
-        cluster.Events.Plan(_lastDue = isSerial ? WorldTime.Max(due, _lastDue) : due, () => Run(job, home));
+        cluster.Events.Plan(_lastDue = isSerial ? WorldTime.Max(due, _lastDue) : due, () => Gate.Pass(() => Run(job, home)));
     }
 
     public void Rest()

@@ -77,6 +77,9 @@ public sealed record SpacePlan(
     /// <summary>Whether the space is created with one replica, and must grow to <see cref="Replicas"/> by itself.</summary>
     internal bool BeginsWithOneCopy { get; init; }
 
+    /// <summary>Whether slow and stalled nodes give up their leaders. Without that, faults meet more leaders.</summary>
+    internal bool JudgesFitness { get; init; }
+
     /// <summary>The fault that follows the healing; null for none.</summary>
     internal Outage? Outage { get; init; }
 

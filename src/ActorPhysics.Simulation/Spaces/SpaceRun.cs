@@ -288,6 +288,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         NodeOptions options = SimulatedSettings.Of(Plan.World, node.Node, Nodes.Take(Plan.Nodes).Append(node).Distinct().Select(each => each.Node));
         return Plan.Control is not { } control ? options : options with
         {
+            Node = options.Node with { JudgesFitness = Plan.JudgesFitness },
             Groups = [SimulatedSettings.Group(ConfigGroup, ConfigMachine.Name, ConfigMachine.Name, _configSeats)],
             Config = options.Config with { Group = ConfigGroup, ReportInterval = control.ReportInterval, AutoGrow = Plan.AutoGrow },
             ConfigPolicy = control.Policy with { Spaces = [.. SpacesOfPolicy], CopyStepRows = CopyStepRows },

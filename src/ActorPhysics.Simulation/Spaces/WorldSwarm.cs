@@ -24,6 +24,7 @@ public static class WorldSwarm
     private const ulong Purpose = 70;
     private const ulong BackupsPurpose = 76;
     private const ulong KindsPurpose = 80;
+    private const ulong SicknessPurpose = 181;
     private const ulong DeploymentPurpose = 83;
     private const ulong EntitiesPurpose = 84;
     private const ulong CountsPurpose = 153;
@@ -46,6 +47,9 @@ public static class WorldSwarm
         ControlPlan control = ControlPlan.Draw(random, phase);
         int minInSync = random.OneIn(4) ? 1 + random.Below(2) : 0;
         var outage = Outage.Draw(random, options, withChanges: !idles, isAssigned: minInSync > 0);
+        SeededRandom sickness = SeededRandom.For(seed, SicknessPurpose);
+        bool judgesFitness = !sickness.OneIn(4);
+        outage = judgesFitness && sickness.OneIn(2) ? outage.WithSickness(sickness.Pick(Sickness.Kinds), options) : outage;
         var world = new SimulationPlan
         {
             Seed = seed,
@@ -89,6 +93,7 @@ public static class WorldSwarm
             Replacements = replacements,
             Backups = DrawBackups(SeededRandom.For(seed, BackupsPurpose)),
             Outage = outage,
+            JudgesFitness = judgesFitness,
             ChangesReplicaCounts = SeededRandom.For(seed, CountsPurpose).OneIn(3),
         };
         plan = WithOtherKinds(plan, SeededRandom.For(seed, KindsPurpose));

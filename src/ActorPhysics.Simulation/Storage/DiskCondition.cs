@@ -8,6 +8,12 @@ internal sealed class DiskCondition
     /// <summary>How many times slower than usual.</summary>
     public int Slowness { get; set; } = 1;
 
+    /// <summary>Syncs, and all other work on files but <see cref="Reads"/>.</summary>
+    public DiskGate Writes { get; } = new();
+
+    /// <summary>Prefetches of the state.</summary>
+    public DiskGate Reads { get; } = new();
+
     public bool FailsNextSync { get; set; }
 
     /// <summary>Acknowledges syncs that it did not carry out: outside of every failure model, to be declared.</summary>
@@ -20,5 +26,7 @@ internal sealed class DiskCondition
         Slowness = 1;
         FailsNextSync = false;
         LiesAboutSync = false;
+        Writes.Release();
+        Reads.Release();
     }
 }

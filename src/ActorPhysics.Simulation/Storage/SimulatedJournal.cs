@@ -106,7 +106,7 @@ internal sealed class SimulatedJournal(DiskCondition condition, EventQueue event
         }
 
         TimeSpan latency = (weather.SyncLatency + random.Exponential(weather.SyncJitter)) * condition.Slowness;
-        events.Plan(events.Now + latency, EndSync);
+        events.Plan(events.Now + latency, () => condition.Writes.Pass(EndSync));
     }
 
     private void EndSync()

@@ -36,6 +36,7 @@ public static class NodeReportCodec
             WantsShards = report.WantsShards,
             DeclinesLeaders = report.DeclinesLeaders,
             HasWrongClock = report.HasWrongClock,
+            OnProbation = report.IsOnProbation,
             KnowsSetReplicas = report.KnowsSetReplicas,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
@@ -87,6 +88,7 @@ public static class NodeReportCodec
             WantsShards = message.WantsShards,
             DeclinesLeaders = message.DeclinesLeaders,
             HasWrongClock = message.HasWrongClock,
+            IsOnProbation = message.OnProbation,
             KnowsSetReplicas = message.KnowsSetReplicas,
             DeclinedGroups = [.. message.DeclinedGroups.Select(group => new GroupId(group))],
         };

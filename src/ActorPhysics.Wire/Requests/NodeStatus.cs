@@ -7,6 +7,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Fitness;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Backup;
@@ -31,6 +32,11 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
 
     /// <summary>Why the node's disk counts as full; empty while there is room.</summary>
     public string DiskShortage { get; init; } = "";
+
+    /// <summary>Whether the node is stalled, or a write has begun to wait for its disk.</summary>
+    internal bool CannotStore { get; init; }
+
+    internal bool IsStalled => Problems.Any(problem => problem.Unfitness == FitnessLevel.Stalled);
 
     /// <summary>Which nodes are members of another Akka cluster than this one, in words; empty if it knows of none.</summary>
     internal string ClusterSplit { get; init; } = "";
@@ -182,6 +188,9 @@ internal sealed record NodeProblem(string Description, bool BlocksReadiness)
 
     public bool IsOfClock { get; init; }
 
+    /// <summary><see cref="FitnessLevel.Fit"/> unless the problem is that the node is slow or stalled.</summary>
+    public FitnessLevel Unfitness { get; init; }
+
     public bool IsOfArchive { get; init; }
 
     /// <summary>If a consumer or a projection has stalled: the start of the description, which has no data of entities. Otherwise empty.</summary>
@@ -253,6 +262,7 @@ internal static class StatusMapping
             Software = status.Software,
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
+            CannotStore = status.CannotStore,
             ClusterSplit = status.ClusterSplit,
             Application = status.Application,
             Problems = { status.Problems.Select(ToMessage) },
@@ -285,6 +295,7 @@ internal static class StatusMapping
         Nodes = [.. message.Nodes.Select(node => new ClusterNodeStatus(new NodeId(node.Node), node.Name, node.Address))],
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
+        CannotStore = message.CannotStore,
         ClusterSplit = message.ClusterSplit,
         Application = message.Application,
         Problems = message.Problems.Count == 0 ? [] : [.. message.Problems.Select(FromMessage)],
@@ -309,6 +320,7 @@ internal static class StatusMapping
         BlocksReadiness = problem.BlocksReadiness,
         FoundingConflict = problem.IsFoundingConflict,
         Clock = problem.IsOfClock,
+        Unfitness = (uint)problem.Unfitness,
         Archive = problem.IsOfArchive,
         Stall = problem.Stall,
     };
@@ -318,6 +330,7 @@ internal static class StatusMapping
         {
             IsFoundingConflict = message.FoundingConflict,
             IsOfClock = message.Clock,
+            Unfitness = (FitnessLevel)message.Unfitness,
             IsOfArchive = message.Archive,
             Stall = message.Stall,
         };

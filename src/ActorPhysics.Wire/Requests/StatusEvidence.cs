@@ -11,7 +11,7 @@ namespace ActorPhysics.Wire.Requests;
 /// <param name="Unlinked">The nodes to which it has no connection.</param>
 internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<NodeId> Unlinked)
 {
-    /// <summary>The fastest of the recent journal writes if all were slow, or zero.</summary>
+    /// <summary>What nearly all recent journal writes took at least, if that is slow for any disk; otherwise zero.</summary>
     public TimeSpan SlowWrite { get; init; }
 
     /// <summary>The certificate that expires first; null without TLS.</summary>

@@ -39,6 +39,7 @@ public enum RequestKind
     ReplaceLostReplica = 24,
     Relay = 25,
     ReadClock = 26,
+    ReadVitals = 27,
     Backup = 31,
     AwaitChange = 32,
     History = 40,

@@ -58,6 +58,7 @@ public sealed class RequestTableTests
         [RequestKind.ReplaceLostReplica] = Nodes,
         [RequestKind.Relay] = Nodes,
         [RequestKind.ReadClock] = Nodes,
+        [RequestKind.ReadVitals] = Nodes,
         [RequestKind.Backup] = ClusterAdmin,
         [RequestKind.Scrub] = ClusterAdmin,
         [RequestKind.History] = GroupReader,

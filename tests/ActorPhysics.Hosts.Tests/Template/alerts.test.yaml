@@ -1,6 +1,18 @@
 # For "promtool test rules", beside the template's alerts.yaml.
 rule_files: [alerts.yaml]
 tests:
+  - name: A stalled and a slow node are named with the reason, and a moment of slowness is silent
+    interval: 1m
+    input_series:
+      - { series: 'actorphysics_unfit{job="actorphysics", instance="1", reason="sync"}', values: 0x4 2x9 }
+      - { series: 'actorphysics_unfit{job="actorphysics", instance="2", reason="pause"}', values: 0x4 1x9 }
+      - { series: 'actorphysics_unfit{job="actorphysics", instance="3", reason="loop"}', values: 0x9 1 0x3 }
+    promql_expr_test:
+      - expr: count by (alertname, instance, reason) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsNodeStalled", instance="1", reason="sync"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsNodeSlow", instance="2", reason="pause"}', value: 1 }
   - name: A restart is silent
     interval: 1m
     input_series:

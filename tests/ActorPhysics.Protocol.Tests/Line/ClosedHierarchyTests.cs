@@ -29,7 +29,8 @@ public sealed class ClosedHierarchyTests
     private static readonly Type[] OfHalts = [typeof(ApplyHalted), typeof(ApplyResumed), typeof(StateWanted), typeof(ReseedRequested)];
 
     /// <summary>Scenarios have no host that measures load, memory or disk space; see <see cref="OverloadTests"/>.</summary>
-    private static readonly Type[] OfOverload = [typeof(LoadChanged), typeof(SnapshotRequested), typeof(EntriesLoaded)];
+    private static readonly Type[] OfOverload =
+        [typeof(LoadChanged), typeof(CandidacyChanged), typeof(StepDownRequested), typeof(SnapshotRequested), typeof(EntriesLoaded)];
 
     /// <summary>Scenarios have no config group; see <see cref="AssignedTests"/>.</summary>
     private static readonly Type[] OfAssignments = [typeof(AskConfigGroup), typeof(ConfigGroupAnswered)];
@@ -164,6 +165,8 @@ public sealed class ClosedHierarchyTests
         yield return new EntriesLoaded(now);
         yield return new FoundingAllowed(now);
         yield return new LoadChanged(now, default);
+        yield return new CandidacyChanged(now, standsLast: true);
+        yield return new StepDownRequested(now);
         yield return new ConfigGroupAnswered(now, new AskConfigGroup(Groups.Id, Groups.Incarnation), assignment: null);
         yield return new SnapshotRequested(now, isUrgent: false);
         yield return new ReplacementHosted(now, new ReplicaId(2), new ReplicaId(6));

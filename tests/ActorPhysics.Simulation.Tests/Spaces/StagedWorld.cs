@@ -39,7 +39,7 @@ internal sealed class StagedWorld(SpaceRun run)
         SimulationPlan calm = Calm.Plan(seed: 1, nodes);
         calm = quiesces ? calm with { Options = calm.Options with { QuiesceAfter = calm.Options.HeartbeatInterval * 3 } } : calm;
         var plan = new SpacePlan(calm, ShardingKind.Hash, Shards: 1, Replicas: 3, Changes: [], PieceBytes: 1024, control);
-        plan = plan with { HasReliableClients = hasReliableClients, HasSecondStreamSpace = hasStreams, AutoGrow = false };
+        plan = plan with { HasReliableClients = hasReliableClients, HasSecondStreamSpace = hasStreams, AutoGrow = false, JudgesFitness = true };
         var world = new StagedWorld(new SpaceRun(plan, trace: null));
         using SimulatedCluster cluster = world.Run.Cluster;
         cluster.Events.RunIsolated(() =>

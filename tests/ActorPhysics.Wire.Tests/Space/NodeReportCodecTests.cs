@@ -47,6 +47,7 @@ public sealed class NodeReportCodecTests
         DeclinesLeaders = true,
         DeclinedGroups = [new GroupId(7)],
         HasWrongClock = true,
+        IsOnProbation = true,
         KnowsSetReplicas = true,
     };
 
@@ -63,6 +64,7 @@ public sealed class NodeReportCodecTests
         Assert.True(read.DeclinesLeaders);
         Assert.Equal(new GroupId(7), Assert.Single(read.DeclinedGroups));
         Assert.True(read.HasWrongClock);
+        Assert.True(read.IsOnProbation);
         Assert.True(read.KnowsSetReplicas);
         Assert.Equal(700, read.Led[2].StateSize.Bytes);
         Assert.Equal(500, read.Led[2].DataBytes);

@@ -20,6 +20,20 @@ internal sealed class Prefetcher(ReplicaActor replica, IEventLoop loop, StorePor
     private const int MaxForksPerBatch = PrefetchThreads.Count / 2;
 
     private readonly LinkedList<Action> _waitingQueries = [];
+    private readonly LinkedList<ulong> _open = [];
+    private ulong _begun;
+
+    /// <summary>The number of the oldest read that has not ended; null if all have.</summary>
+    public ulong? OldestOpen
+    {
+        get
+        {
+            lock (_open)
+            {
+                return _open.First?.Value;
+            }
+        }
+    }
 
     /// <summary>Running a step twice pays only while reads wait for the disk.</summary>
     public bool IsNeeded => ports.IsDiskSlow() && replica is { IsStopped: false, Engine: { Halt: null, State.IsLogOnly: false } };
@@ -34,6 +48,12 @@ internal sealed class Prefetcher(ReplicaActor replica, IEventLoop loop, StorePor
     {
         StateStore? store = null;
         IReplicatedStateMachine? fork = replica.ReadState(state => ((IPrefetchable)state.Machine).Fork(out store));
+        LinkedListNode<ulong> open;
+        lock (_open)
+        {
+            open = _open.AddLast(++_begun);
+        }
+
         ports.Prefetchers.Start(new BlockingJob(ReadAndRelease, _ => then()), home);
 
         void ReadAndRelease()
@@ -47,6 +67,11 @@ internal sealed class Prefetcher(ReplicaActor replica, IEventLoop loop, StorePor
             }
             finally
             {
+                lock (_open)
+                {
+                    _open.Remove(open);
+                }
+
                 store?.Release();
             }
         }

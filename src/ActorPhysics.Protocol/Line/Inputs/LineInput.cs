@@ -45,6 +45,15 @@ internal sealed class LoadChanged(MonotonicTime now, LoadAllowance allowance) : 
     public LoadAllowance Allowance { get; } = allowance;
 }
 
+/// <summary>Whether the replica lets others stand for election first, because its node is or was unfit.</summary>
+internal sealed class CandidacyChanged(MonotonicTime now, bool standsLast) : LineInput(now)
+{
+    public bool StandsLast { get; } = standsLast;
+}
+
+/// <summary>A leader that cannot hand over falls silent, so that the others elect one. Other roles ignore it.</summary>
+internal sealed class StepDownRequested(MonotonicTime now) : LineInput(now);
+
 /// <summary>A replica has at most one timer of each kind.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum LineTimer

@@ -38,8 +38,11 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
 
     public override bool IsHandingOver => State.HandedOver is { } transfer && State.Now < transfer.Deadline;
 
-    /// <summary>As leader it would answer nobody until it has applied its backlog. The wait is bounded, since no other replica may be able to win.</summary>
-    private bool LetsOthersStandFirst => !State.Leader.IsNone && Roles.Applier.HasBacklog && State.Now < _electionDue + State.Options.ElectionTimeoutMaximum;
+    /// <summary>As leader it would answer nobody until it has applied its backlog, or its node is unfit.</summary>
+    private bool WouldLeadBadly => State.StandsLast || (!State.Leader.IsNone && Roles.Applier.HasBacklog);
+
+    /// <summary>The wait is bounded, since no other replica may be able to win.</summary>
+    private bool LetsOthersStandFirst => WouldLeadBadly && State.Now < _electionDue + State.Options.ElectionTimeoutMaximum;
 
     public override void Enter()
     {

@@ -149,6 +149,8 @@ internal sealed class ReplicaState
 
     public LoadAllowance Allowance { get; set; }
 
+    public bool StandsLast { get; set; }
+
     /// <summary>How long a peer may take to answer before it counts as silent.</summary>
     public TimeSpan PeerTimeout => Options.ElectionTimeoutMaximum + Allowance.Silence;
 
@@ -451,6 +453,7 @@ internal sealed class ReplicaState
         HeardUntil = other.HeardUntil;
         Lost = other.Lost;
         Allowance = other.Allowance;
+        StandsLast = other.StandsLast;
         _records.AddRange(other._records);
         _gated.AddRange(other._gated);
         _trunkRecorded = other._trunkRecorded;

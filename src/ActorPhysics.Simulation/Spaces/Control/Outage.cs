@@ -23,6 +23,15 @@ internal enum OutageKind
 
     /// <summary>A node stops without closing its connections, as in a power cut.</summary>
     SilentNode,
+
+    /// <summary>A node's disk ends no sync and no read, while its loop runs on.</summary>
+    HungDisk,
+
+    /// <summary>Only its prefetches hang.</summary>
+    HungReads,
+
+    /// <summary>A node runs for a quarter of the time.</summary>
+    ThrottledNode,
 }
 
 /// <summary>
@@ -38,6 +47,9 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
 
     // A handoff, or a primary that needs the config group, waits up to this long for a silent node before it asks the next.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+
+    // To notice a stall, with the longest election timeout and the slowest clock of any plan.
+    private static readonly TimeSpan StallNotice = TimeSpan.FromSeconds(11);
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
     public static Outage Draw(SeededRandom random, LineOptions options, bool withChanges, bool isAssigned)
@@ -46,10 +58,13 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         ControlWish[] wishes = [ControlWish.Split, ControlWish.Split, ControlWish.Merge, ControlWish.Merge, ControlWish.Replace, ControlWish.Transfer, ControlWish.Drain];
         IEnumerable<ControlChange> changes = Enumerable.Range(0, withChanges ? 1 + random.Below(3) : 0)
             .Select(_ => new ControlChange(random.Between(TimeSpan.Zero, after + options.ElectionTimeoutMinimum), random.Pick(wishes), random.Below(1 << 20)));
-        OutageKind kind = random.Pick(Enum.GetValues<OutageKind>());
+        OutageKind kind = random.Pick(Enum.GetValues<OutageKind>().Except(Sickness.Kinds).ToArray());
         TimeSpan limit = (options.ElectionTimeoutMaximum * ElectionTimeoutsAllowed) + (kind == OutageKind.SilentNode && (withChanges || isAssigned) ? RequestTimeout : TimeSpan.Zero);
         return new Outage(kind, after, random.Below(1 << 20), limit, [.. changes]);
     }
+
+    public Outage WithSickness(OutageKind kind, LineOptions options) =>
+        this with { Kind = kind, Limit = (options.ElectionTimeoutMaximum * ElectionTimeoutsAllowed) + StallNotice };
 
     /// <summary>Lets the fault last until every client has been served in it, and no change is young enough to stop one yet.</summary>
     /// <param name="advance">Lets the world go on for a while; false once something has gone wrong.</param>
@@ -67,7 +82,7 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
 
         WorldTime since = run.Events.Now;
         WorldTime earliestEnd = since + (run.Plan.World.Options.ElectionTimeoutMaximum * 2), latestEnd = since + (Limit * 2);
-        (string fault, Action mend) = Begin(run, latestEnd - since);
+        (string fault, Action mend) = Begin(run, latestEnd - since, out Sickness? sickness);
         run.Trace?.Note($"== {fault}");
         while (advance(Step) && run.Events.Now < latestEnd)
         {
@@ -80,7 +95,7 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
             }
 
             if (run.Events.Now >= earliestEnd && !driver.HasFrozenKeys && SpaceLife.AreServed(run, clients, since) && Unserved() is null
-                && waiting.All(operation => operation.Invoked >= earliestEnd))
+                && waiting.All(operation => operation.Invoked >= earliestEnd) && sickness?.StillLed is null)
             {
                 break;
             }
@@ -91,6 +106,11 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
             run.Report(Symptom.Unanswered, InvariantNames.Liveness, $"{fault} for {2 * Limit.TotalSeconds:0.0} s, and {part.Unfinished?.What}");
         }
 
+        if (run.Events.Now >= latestEnd && sickness?.StillLed is { } led)
+        {
+            run.Report(Symptom.Unanswered, InvariantNames.Liveness, $"{fault} for {2 * Limit.TotalSeconds:0.0} s, and leads {led.Founding.Group}");
+        }
+
         run.Trace?.Note("== the fault ends");
         run.Clients.MayDie = true;
         mend();
@@ -98,12 +118,19 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         IWorldPart? Unserved() => run.Parts.FirstOrDefault(each => !each.IsServedInOutage(since));
     }
 
-    private (string Fault, Action Mend) Begin(SpaceRun run, TimeSpan longest)
+    private (string Fault, Action Mend) Begin(SpaceRun run, TimeSpan longest, out Sickness? sickness)
     {
         SimulatedNode[] nodes = [.. run.InService, .. run.Living.Select(group => run.LeaderOf(group.Founding.Group)?.Node).OfType<SimulatedNode>()];
         SimulatedNode one = (Choice / 2 % 2 == 0 ? run.LeaderOf(SpaceRun.ConfigGroup)?.Node : null) ?? nodes[Choice / 4 % nodes.Length];
         SimulatedNode[] others = Array.FindAll(nodes, node => node != one);
         SimulatedNode other = others[Choice / 256 % others.Length];
+        sickness = Sickness.Kinds.Contains(Kind) ? new Sickness(run, one, Kind) : null;
+        if (sickness is not null)
+        {
+            sickness.Begin();
+            return (sickness.ToString(), sickness.End);
+        }
+
         if (Kind == OutageKind.SilentNode)
         {
             // Clients are configured with the founders alone, and one that starts now needs a founder that answers.

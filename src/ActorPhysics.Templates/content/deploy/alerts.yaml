@@ -17,6 +17,16 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} is degraded. Run actorphysics diagnose." }
+      - alert: ActorPhysicsNodeStalled
+        expr: actorphysics_unfit == 2
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} is stalled ({{ $labels.reason }}). Check its disk, and stop no other node." }
+      - alert: ActorPhysicsNodeSlow
+        expr: avg_over_time((actorphysics_unfit == bool 1)[5m:15s]) > 0.5
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} is much slower than its peers ({{ $labels.reason }}). Run actorphysics diagnose." }
       - alert: ActorPhysicsNoLeader
         expr: count by (job) (min by (job, group) (actorphysics_leaderless) > 0)
         for: 1m

@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
 using System.Text;
 using ActorPhysics.Actors.Stores;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
@@ -53,6 +55,44 @@ public sealed class SlowDiskTests
         await HostCluster.UntilAsync(() => Task.FromResult(disk.FirstReads.Count(read => read.Key == "enote/cold-changed") >= Nodes.Length));
         Assert.Contains(disk.FirstReads, read => read.Key == "enote/cold-read");
         Assert.All(disk.FirstReads, read => Assert.Equal("prefetch", read.Thread));
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_leader_whose_prefetch_never_returns_gives_its_shards_up_and_says_why(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, settings: "protocol.election-timeout { min = 1200 ms, max = 1500 ms }")
+        {
+            Machines = (_, machines) => machines.AddEntity<Holder<Note>>("note"),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        var disk = new Disk();
+        await ReopenOnAsync(cluster, node: 1, disk);
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        foreach (HostedGroup shard in await cluster.OnCoreAsync(1, ShardsOf))
+        {
+            await HostCluster.UntilLeadsAsync(client, shard.Id, new NodeId(1));
+        }
+
+        try
+        {
+            // The planner may have moved some of the shards again, so each gets a call.
+            EntityClient entities = cluster.EntitiesOf(2);
+            await Task.WhenAll(Enumerable.Range(0, 8).Select(i => entities.Get<Holder<Note>>($"cold-{i}").AskAsync(new Note { Text = "a" })));
+
+            await HostCluster.UntilAsync(() => cluster.OnCoreAsync(1, core => core.Status.Read().IsStalled && !core.Leaders.Any()));
+            await HostCluster.UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Level == HealthLevel.Unhealthy);
+            CliResult[] told =
+                await Task.WhenAll(cluster.RunAsync("health", "--strict"), cluster.RunAsync("diagnose"), cluster.RunAsync("nodes", "can-stop", "n2"));
+            Assert.All(told, result => Assert.Equal(1, result.ExitCode));
+            Assert.All(told[..2], result => Assert.Contains("n1 is stalled: a read has waited", result.Output, StringComparison.Ordinal));
+        }
+        finally
+        {
+            disk.Answers.SetResult();
+        }
+
+        await HostCluster.UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Level == HealthLevel.Healthy);
     }
 
     [Theory]

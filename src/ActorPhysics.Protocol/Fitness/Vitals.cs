@@ -1,0 +1,12 @@
+using System.Collections.Immutable;
+
+namespace ActorPhysics.Protocol.Fitness;
+
+/// <summary>What a node tells its peers of its fitness.</summary>
+/// <param name="Usual">Its usual delays, as far as it has measured them lately.</param>
+internal sealed record Vitals(FitnessLevel Level, bool CanStore, bool TakesLeaders, ImmutableSortedDictionary<Delay, TimeSpan> Usual)
+{
+    /// <summary>Of a node that answers and does not judge itself, such as one of release 0.5.0.</summary>
+    public static Vitals Unjudged { get; } =
+        new(FitnessLevel.Fit, CanStore: true, TakesLeaders: true, ImmutableSortedDictionary<Delay, TimeSpan>.Empty);
+}
