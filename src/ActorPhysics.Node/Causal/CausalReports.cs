@@ -51,7 +51,7 @@ internal static class CausalReports
     /// <summary>Why the node serves no clients of the space; null if it does.</summary>
     public static string? ProblemOf(NodeCore node, CausalItem item) => !item.Space.IsServedBy(node.Id) ? item.Space.WhyNotServedBy(node.Id) : node.Causal.Find(item.Group) switch
     {
-        { Driver: { } driver } => driver.Stall,
+        { Driver: { } driver } => driver.Stall ?? node.Fitness.JournalStall,
         { StoppedBecause: { } reason } => $"the replica on {node.Id} has stopped: {reason}",
         _ => $"the replica on {node.Id} is being recovered",
     };

@@ -107,7 +107,7 @@ internal sealed class CausalRequests(NodeCore node)
         {
             node.Backups.ReadMember(new AdminRequests.PendingReply(node.Router, requester, item.Group, token), hosted, export.Id, export.Offset);
         }
-        else if (driver.Stall is { } stall)
+        else if ((driver.Stall ?? node.Fitness.JournalStall) is { } stall)
         {
             // Peers too: their requests would wait for the disk until they fill the connection, which all groups share.
             node.Router.Respond(token, ResponseOutcome.NoSuchGroup, stall);

@@ -78,7 +78,8 @@ internal static class NodeRules
 
         if (status.Evidence is { SlowWrite: var slow } && slow > TimeSpan.Zero)
         {
-            yield return new Finding("Slow disk", default, $"the recent journal writes of {status.Node} took {slow.TotalMilliseconds:0} ms or more", DiskAdvice).IfLasting(status.Node);
+            string evidence = $"the recent journal writes of {status.Node} took {slow.TotalMilliseconds:0} ms or more";
+            yield return new Finding("Slow disk", default, evidence, DiskAdvice).IfLasting(status.Node);
         }
 
         foreach (LocalReplica replica in LocalReplica.AllOf(status).Where(replica => replica.Outage is null && replica.Status.Durable < replica.Status.Appended))

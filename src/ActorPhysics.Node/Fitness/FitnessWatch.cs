@@ -34,6 +34,9 @@ internal sealed partial class FitnessWatch(NodeCore node) : ITimerTarget
     /// <summary>Whether the config group should count the node as absent, so that it places no replicas here and in time replaces them.</summary>
     public bool IsAsGoodAsDown => IsStalledAlone && Verdict.Own >= 2 * _judge.StallLimit && !node.Leaders.Any();
 
+    /// <summary>Why the clients of a replica without a leader should go to another node; null if they need not.</summary>
+    public string? JournalStall => IsStalledAlone && Verdict.Cause == Delay.Sync ? FitnessText.Of(node.Id, Verdict) : null;
+
     public IEnumerable<NodeProblem> Problems => Verdict.Level == FitnessLevel.Fit
         ? []
         : [new NodeProblem(FitnessText.Of(node.Id, Verdict), BlocksReadiness: IsStalledAlone) { Unfitness = Verdict.Level }];

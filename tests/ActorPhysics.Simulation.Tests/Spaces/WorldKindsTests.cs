@@ -93,6 +93,15 @@ public sealed class WorldKindsTests
         Assert.True(result.IsClean, $"{result.Diagnosis}");
     }
 
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public void A_causal_client_leaves_a_replica_whose_disk_hangs()
+    {
+        SimulationResult result = Run(plan => plan is { World.Seed: 34, HasCausalSpace: true, Outage.Kind: OutageKind.HungDisk });
+
+        Assert.True(result.Counts.FaultKinds["CausalCall"] > 0);
+    }
+
     /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
     private static SimulationResult Run(Func<SpacePlan, bool> fits, bool withoutFaults = false)
     {

@@ -11,7 +11,7 @@ internal sealed class Sickness(SpaceRun run, SimulatedNode node, OutageKind kind
 
     public static OutageKind[] Kinds => [OutageKind.HungDisk, OutageKind.HungReads, OutageKind.ThrottledNode];
 
-    /// <summary>A group that the node should have left to the others; null if there is none. Reads that nobody makes cannot be seen to hang.</summary>
+    /// <summary>A group that the node should have left to the others, or null. Reads that nobody makes cannot be seen to hang.</summary>
     public SimulatedGroup? StillLed => kind == OutageKind.HungReads
         ? null
         : run.Living.FirstOrDefault(group => run.LeaderOf(group.Founding.Group)?.Node == node);
