@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
+using ActorPhysics.Actors.Replicas.Prefetching;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
@@ -177,7 +179,10 @@ public sealed class SlowDiskTests
         await cluster.OnCoreAsync(node, core =>
         {
             NodeStore store = core.Catalog.Store!;
-            store.Ports = store.Ports with { Engine = new Engine(store.Engine, disk), IsDiskSlow = () => true };
+
+            // Reads that hang must not use up the threads which the other nodes of this process share.
+            var prefetchers = new PrefetchThreads(ExtraThread.TryStart);
+            store.Ports = store.Ports with { Engine = new Engine(store.Engine, disk), IsDiskSlow = () => true, Prefetchers = prefetchers };
             Array.ForEach(ShardsOf(core), shard => shard.Actor!.Break(new InvariantViolationException(StateDatabase.Usable, "to be reopened")));
             return store;
         });
