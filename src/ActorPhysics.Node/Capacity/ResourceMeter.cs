@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Hosting.Loops;
 
 namespace ActorPhysics.Hosting.Capacity;
 
@@ -44,7 +46,7 @@ internal sealed class ResourceMeter : IResourceMeter
     private long _releasedBytes;
     private long? _compactAfterIndex;
 
-    public TimeProvider Time => TimeProvider.System;
+    public TimeProvider Time { get; } = new OffPoolTime(TimeProvider.System, new WorkThreads("capacity", maxThreads: 1));
 
     public long MaxHeapBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 

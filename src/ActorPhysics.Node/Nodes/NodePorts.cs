@@ -4,8 +4,8 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Requests;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
@@ -45,7 +45,7 @@ internal sealed record NodePorts(
     public NodeClock Clock { get; init; } = new(Time);
 
     /// <summary>Runs reads that must not wait behind <see cref="Worker"/>, in any order.</summary>
-    public IBackgroundWorker Pool { get; init; } = new PooledWorker();
+    public IBackgroundWorker Pool { get; init; } = new WorkThreads("log pages", maxThreads: 1);
 
     /// <summary>Hashes states; null for a thread of the node's own.</summary>
     public IBackgroundWorker? DigestWorker { get; init; }

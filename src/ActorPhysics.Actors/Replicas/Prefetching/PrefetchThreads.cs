@@ -1,5 +1,4 @@
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Runtime;
 
 namespace ActorPhysics.Actors.Replicas.Prefetching;
@@ -12,10 +11,7 @@ internal sealed class PrefetchThreads(Func<string, ThreadStart, bool> tryStartTh
 {
     public const int Count = 16;
 
-    // A BlockingCollection would have all idle threads spin before they sleep.
-    private readonly Queue<(IBackgroundJob Job, IEventLoop Home)> _jobs = [];
-    private int _started;
-    private int _idle;
+    private readonly WorkThreads _threads = new("prefetch", Count) { TryStartThread = (name, work) => tryStartThread(name, () => RunMarked(work)) };
 
     public static PrefetchThreads Shared { get; } = new(ExtraThread.TryStart);
 
@@ -23,54 +19,16 @@ internal sealed class PrefetchThreads(Func<string, ThreadStart, bool> tryStartTh
     [field: ThreadStatic]
     public static bool IsCurrent { get; private set; }
 
-    public void Start(IBackgroundJob job, IEventLoop home)
-    {
-        lock (_jobs)
-        {
-            if (_jobs.Count >= _idle && _started < Count && tryStartThread("prefetch", Work))
-            {
-                _started++;
-            }
-
-            if (_started == 0)
-            {
-                new PooledWorker().Start(job, home);
-                return;
-            }
-
-            _jobs.Enqueue((job, home));
-            Monitor.Pulse(_jobs);
-        }
-    }
+    public void Start(IBackgroundJob job, IEventLoop home) => _threads.Start(job, home);
 
     public void Rest()
     {
         // A replica waits for each job.
     }
 
-    private void Work()
+    private static void RunMarked(ThreadStart work)
     {
         IsCurrent = true;
-        while (true)
-        {
-            RunNext();
-        }
-    }
-
-    private void RunNext()
-    {
-        (IBackgroundJob Job, IEventLoop Home) next;
-        lock (_jobs)
-        {
-            _idle++;
-            while (!_jobs.TryDequeue(out next))
-            {
-                Monitor.Wait(_jobs);
-            }
-
-            _idle--;
-        }
-
-        next.Job.RunAndPost(next.Home);
+        work();
     }
 }
