@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Loops;
@@ -40,7 +39,7 @@ public sealed class Listener(
     /// <summary>Where it listens, with the port that the system chose if none was given.</summary>
     public EndPoint? Address { get; private set; }
 
-    /// <summary>Told why a connection was closed before it could say hello. Called on any thread.</summary>
+    /// <summary>Told why a connection was closed before it could say hello.</summary>
     internal Action<string>? OnRefused { get; init; }
 
     /// <summary>Binds and listens, at one more address with each call. On the loop.</summary>
@@ -169,7 +168,7 @@ public sealed class Listener(
         try
         {
             socket.NoDelay = true;
-            socket.Blocking = credentials is not null;
+            socket.Blocking = false;
         }
         catch (SocketException cause)
         {
@@ -186,28 +185,13 @@ public sealed class Listener(
         else
         {
             Greeting(limit)++;
-            _ = GreetAsync(socket, remote, credentials, limit);
-        }
-    }
-
-    /// <summary>The TLS handshake, off the loop and bounded in time.</summary>
-    private async Task GreetAsync(Socket socket, EndPoint remote, TlsCredentials tls, string? limit)
-    {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        using var bound = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
-        bound.CancelAfter(options.HandshakeTimeout);
-        try
-        {
-            (SslStream stream, PeerCertificate peer) = await TlsHandshake.AnswerAsync(socket, tls, bound.Token).ConfigureAwait(false);
-            loop.Post(new Arrival(this, stream, peer, remote, limit));
-        }
-        catch (Exception cause)
-        {
-            // Whatever it was, it concerns this newcomer only.
-            socket.Dispose();
-            loop.Post(new Arrival(this, null, default, remote, limit));
-            TransportLog.AcceptRefused(logger, remote, cause is OperationCanceledException ? "the TLS handshake took too long" : cause.Message);
-            OnRefused?.Invoke("Tls");
+            var handshake = new HandshakeRun(
+                socket,
+                stream => TlsHandshake.AnswerAsync(stream, credentials),
+                options.HandshakeTimeout,
+                loop,
+                (session, failure) => Admit(session, failure, remote, limit));
+            handshake.Start(_ended.Token);
         }
     }
 
@@ -219,24 +203,21 @@ public sealed class Listener(
         (limit is null ? _accepted : _overLimit).Add(connection);
     }
 
-    private void Admit(SslStream? stream, PeerCertificate peer, EndPoint remote, string? limit)
+    private void Admit(TlsSession? session, string failure, EndPoint remote, string? limit)
     {
         Greeting(limit)--;
-        if (stream is not null && _sockets.Count == 0)
+        if (_sockets.Count == 0)
         {
-            stream.Dispose();
+            session?.Dispose();
         }
-        else if (stream is not null)
+        else if (session is null)
         {
-            Add(new TlsConnection(loop, stream, peer, remote, newcomers, options, logger), limit);
+            TransportLog.AcceptRefused(logger, remote, failure);
+            OnRefused?.Invoke("Tls");
         }
-    }
-
-    /// <summary>The end of one TLS handshake; a null stream means that it failed.</summary>
-    private sealed class Arrival(Listener listener, SslStream? stream, PeerCertificate peer, EndPoint remote, string? limit) : ILoopWork, IDroppable
-    {
-        public void RunOnLoop() => listener.Admit(stream, peer, remote, limit);
-
-        public void Dropped() => stream?.Dispose();
+        else
+        {
+            Add(new TlsConnection(loop, session, remote, newcomers, options, logger), limit);
+        }
     }
 }

@@ -111,22 +111,12 @@ internal sealed class PlainConnection : Connection, IReadinessHandler
         }
     }
 
-    /// <summary>
-    /// One last send. Then what the peer sent meanwhile is discarded, within bounds: closing a socket with unread input resets the
-    /// connection, and the reset can overtake the last words.
-    /// </summary>
     private void SayGoodbye()
     {
-        const int MaxDiscards = 16;
         _socket.Send(Output.WrittenSpan, SocketFlags.None, out SocketError error);
-        if (error != SocketError.Success)
+        if (error == SocketError.Success)
         {
-            return;
-        }
-
-        Span<byte> discarded = stackalloc byte[4096];
-        for (int i = 0; i < MaxDiscards && _socket.Receive(discarded, SocketFlags.None, out error) > 0; i++)
-        {
+            _socket.DiscardInput();
         }
     }
 

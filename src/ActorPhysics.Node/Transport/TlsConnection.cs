@@ -1,134 +1,176 @@
 using System.Net;
-using System.Net.Security;
+using System.Net.Sockets;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Loops;
-using ActorPhysics.Wire.Buffers;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Transport;
 
-/// <summary>
-/// A connection through TLS. Encryption runs on the thread pool and the frames on the loop; between them at most one chunk of input and
-/// one batch of output change hands at a time, so the peer is held back by whichever side is slower.
-/// </summary>
-internal sealed class TlsConnection : Connection
+/// <summary>A connection through TLS. The loop polls its socket, and encrypts and decrypts a bounded amount in each turn.</summary>
+internal sealed class TlsConnection : Connection, IReadinessHandler, ILoopWork
 {
-    private const int ChunkBytes = 32 * 1024;
-    private static readonly TimeSpan LastSendBound = TimeSpan.FromSeconds(2);
+    private const int ReadBytes = 16 * 1024;
+    private const int SendBytes = 60 * 1024;
+    private const int MaxSendsPerTurn = 16;
 
-    private readonly SslStream _stream;
-    private readonly CancellationTokenSource _ended = new();
-    private readonly byte[] _chunk = new byte[ChunkBytes];
-    private readonly SemaphoreSlim _chunkTaken = new(0, 1);
-    private readonly LoopCall _chunkArrived;
-    private readonly LoopCall _bufferSent;
-    /// <summary>Invariant: while a send is pending, only that send touches it.</summary>
-    private readonly PooledBuffer _sending;
-    private Task? _pendingSend;
+    private readonly TlsSession _session;
+    private readonly SocketWatch _watch;
+    private readonly byte[] _chunk = new byte[ReadBytes];
+
+    // Of the next chunk; null between two reads.
+    private ValueTask<int>? _read;
+
+    // The output that is encrypted and has not wholly left.
     private int _sendingBytes;
-    private bool _chunkHeld;
-    /// <summary>Written by the reading task before it posts <see cref="_chunkArrived"/>, read on the loop after.</summary>
-    private int _chunkCount;
-    private Exception? _readFault;
-    private Exception? _sendFault;
 
-    public TlsConnection(
-        EventLoop loop,
-        SslStream stream,
-        PeerCertificate certificate,
-        EndPoint remote,
-        IConnectionHandler handler,
-        TransportOptions options,
-        ILogger logger)
+    public TlsConnection(EventLoop loop, TlsSession session, EndPoint remote, IConnectionHandler handler, TransportOptions options, ILogger logger)
         : base(loop, remote, handler, options, logger)
     {
-        _stream = stream;
-        _sending = new PooledBuffer(maxBytes: Array.MaxLength);
-        _chunkArrived = new LoopCall(ChunkArrived);
-        _bufferSent = new LoopCall(BufferSent);
-        Certificate = certificate;
+        _session = session;
+        _watch = loop.Watch(Wire.Socket, Readiness.Readable, this);
         Begin();
-        _ = ReadAsync();
+
+        // The peer's first frame may have come with the end of the handshake.
+        loop.Post(this);
     }
 
     public override int OutgoingBytes => Output.Count + _sendingBytes;
 
-    public override PeerCertificate Certificate { get; }
+    public override PeerCertificate Certificate => _session.Peer;
+
+    private PolledStream Wire => _session.Wire;
+
+    public void SocketReady(Readiness ready)
+    {
+        if ((ready & Readiness.Writable) != 0)
+        {
+            Frames.EndIfOpen();
+            FlushOutput();
+        }
+
+        if ((ready & Readiness.Readable) != 0 && IsOpen)
+        {
+            Wire.OnReadable();
+            Receive();
+        }
+    }
+
+    void ILoopWork.RunOnLoop() => Receive();
 
     private protected override void FlushOutput()
     {
-        if (_pendingSend is not null || Output.IsEmpty)
+        int before = OutgoingBytes;
+        if (Send() is { } failure)
         {
+            Close(CloseReason.Broken($"sending failed: {failure}"));
             return;
         }
 
-        _sending.Write(Output.WrittenSpan);
-        _sendingBytes = _sending.Count;
-        ConsumeOutput(_sendingBytes);
-        _pendingSend = SendAsync(_sending.WrittenMemory);
-        OutputMoved(0);
+        WatchFor();
+        OutputMoved(before - OutgoingBytes);
     }
 
-    private protected override void ReadingChanged()
-    {
-        if (!IsReadingPaused && _chunkHeld)
-        {
-            _chunkHeld = false;
-            _chunkTaken.Release();
-        }
-    }
+    /// <summary>No poll tells of the records that the stream has taken from the socket already.</summary>
+    private protected override void ReadingChanged() => Receive();
 
     private protected override void EndTransport(bool sayGoodbye)
     {
-        _ended.Cancel();
-        _ = EndAsync(_pendingSend, sayGoodbye);
+        _watch.Dispose();
+        if (sayGoodbye && Send() is null)
+        {
+            Wire.Socket.DiscardInput();
+        }
+
+        _session.Dispose();
+
+        // The read has ended with the session, and .NET would report its failure as unobserved.
+        _ = _read?.AsTask().Exception;
+        _read = null;
+        Output.Dispose();
     }
 
-    private async Task ReadAsync()
+    /// <returns>Why the connection is broken, or null.</returns>
+    private string? Send()
     {
-        // The loop's thread must not decrypt: it has other connections.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        Wire.Send();
+        for (int sends = 0; sends < MaxSendsPerTurn && !Wire.HasUnsent && !Output.IsEmpty; sends++)
+        {
+            _sendingBytes = Math.Min(Output.Count, SendBytes);
+            if (Encrypt(Output.WrittenMemory[.._sendingBytes]) is { } failure)
+            {
+                return failure;
+            }
+
+            ConsumeOutput(_sendingBytes);
+            Wire.Send();
+        }
+
+        _sendingBytes = Wire.HasUnsent ? _sendingBytes : 0;
+        return Wire.Error == SocketError.Success ? null : Wire.Error.ToString();
+    }
+
+    private string? Encrypt(ReadOnlyMemory<byte> frames)
+    {
         try
         {
-            do
+            ValueTask write = _session.Stream.WriteAsync(frames, CancellationToken.None);
+            if (!write.IsCompleted)
             {
-                _chunkCount = await _stream.ReadAsync(_chunk, _ended.Token).ConfigureAwait(false);
-                Loop.Post(_chunkArrived);
-                await _chunkTaken.WaitAsync(_ended.Token).ConfigureAwait(false);
+                return "the peer has begun a second TLS handshake";
             }
-            while (_chunkCount > 0);
-        }
-        catch (OperationCanceledException)
-        {
-            // This side has ended the connection; nobody waits for more.
+
+            write.GetAwaiter().GetResult();
+            return null;
         }
         catch (Exception fault)
         {
-            _readFault = fault;
-            Loop.Post(_chunkArrived);
+            return fault.Message;
         }
     }
 
-    private void ChunkArrived()
+    private void Receive()
     {
-        if (!IsOpen)
+        while (IsOpen && !IsReadingPaused && TryDecrypt() is { } count)
         {
-            return;
+            if (count > 0)
+            {
+                Deliver(_chunk.AsSpan(0, count));
+            }
+            else if (Wire.Error == SocketError.Success)
+            {
+                ReceivedEnd();
+            }
+            else
+            {
+                Close(CloseReason.Broken($"receiving failed: {Wire.Error}"));
+            }
         }
 
-        if (_readFault is not null)
+        if (IsOpen)
         {
-            Close(CloseReason.Broken($"receiving failed: {_readFault.Message}"));
-            return;
+            WatchFor();
         }
+    }
 
-        if (_chunkCount == 0)
+    /// <returns>The length of the next chunk; null if it has not arrived, or the connection has broken.</returns>
+    private int? TryDecrypt()
+    {
+        try
         {
-            ReceivedEnd();
-            return;
+            ValueTask<int> read = _read ?? _session.Stream.ReadAsync(_chunk, CancellationToken.None);
+            _read = read.IsCompleted ? null : read;
+            return _read is null ? read.GetAwaiter().GetResult() : null;
         }
+        catch (Exception fault)
+        {
+            Close(CloseReason.Broken($"receiving failed: {fault.Message}"));
+            return null;
+        }
+    }
 
-        for (ReadOnlySpan<byte> rest = _chunk.AsSpan(0, _chunkCount); !rest.IsEmpty && IsOpen;)
+    private void Deliver(ReadOnlySpan<byte> rest)
+    {
+        while (!rest.IsEmpty && IsOpen)
         {
             Span<byte> room = ReceiveSpan();
             int taken = Math.Min(room.Length, rest.Length);
@@ -136,92 +178,11 @@ internal sealed class TlsConnection : Connection
             rest = rest[taken..];
             Received(taken);
         }
-
-        if (IsOpen && IsReadingPaused)
-        {
-            _chunkHeld = true;
-        }
-        else if (IsOpen)
-        {
-            _chunkTaken.Release();
-        }
     }
 
-    private async Task SendAsync(ReadOnlyMemory<byte> frames)
+    private void WatchFor()
     {
-        // Nor encrypt.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        try
-        {
-            await _stream.WriteAsync(frames, CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (Exception fault)
-        {
-            _sendFault = fault;
-        }
-
-        Loop.Post(_bufferSent);
-    }
-
-    private void BufferSent()
-    {
-        if (!IsOpen)
-        {
-            return; // EndAsync waits for the send itself and gives the buffers back
-        }
-
-        _pendingSend = null;
-        if (_sendFault is not null)
-        {
-            Close(CloseReason.Broken($"sending failed: {_sendFault.Message}"));
-            return;
-        }
-
-        int sent = _sendingBytes;
-        _sendingBytes = 0;
-        _sending.Clear();
-        _sending.ReleaseIfIdle(ChunkBytes);
-        OutputMoved(sent);
-        if (IsOpen)
-        {
-            Frames.EndIfOpen();
-            FlushOutput();
-        }
-    }
-
-    /// <summary>
-    /// Off the loop: lets a pending send and the last words leave within a bound, then gives up the stream, and only when nothing reads
-    /// the buffers any more returns them to their pool.
-    /// </summary>
-    private async Task EndAsync(Task? pendingSend, bool sayGoodbye)
-    {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        using var bound = new CancellationTokenSource(LastSendBound);
-        Task lastWords = LastWordsAsync(pendingSend ?? Task.CompletedTask, sayGoodbye, bound.Token);
-        await lastWords.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _stream.DisposeAsync().ConfigureAwait(false);
-        await (pendingSend ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Output.Dispose();
-        _sending.Dispose();
-    }
-
-    private async Task LastWordsAsync(Task pendingSend, bool sayGoodbye, CancellationToken cancel)
-    {
-        await pendingSend.WaitAsync(cancel).ConfigureAwait(false);
-        if (sayGoodbye && _sendFault is null && !Output.IsEmpty)
-        {
-            await _stream.WriteAsync(Output.WrittenMemory, cancel).ConfigureAwait(false);
-        }
-
-        if (_sendFault is null)
-        {
-            await _stream.ShutdownAsync().WaitAsync(cancel).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Reusable work: allocated once per connection and direction.</summary>
-    private sealed class LoopCall(Action action) : ILoopWork
-    {
-        public void RunOnLoop() => action();
+        Readiness interest = IsReadingPaused ? Readiness.None : Readiness.Readable;
+        _watch.Interest = Output.IsEmpty && !Wire.HasUnsent ? interest : interest | Readiness.Writable;
     }
 }

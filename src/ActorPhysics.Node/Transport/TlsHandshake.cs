@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using ActorPhysics.Wire.Buffers;
@@ -15,7 +14,7 @@ internal static class TlsHandshake
 {
     /// <summary>Answers a peer.</summary>
     /// <exception cref="AuthenticationException">The peer is not acceptable.</exception>
-    public static async Task<(SslStream Stream, PeerCertificate Peer)> AnswerAsync(Socket socket, TlsCredentials credentials, CancellationToken cancel)
+    public static async Task<PeerCertificate> AnswerAsync(SslStream stream, TlsCredentials credentials)
     {
         TlsMaterial material = credentials.Current;
         string? problem = "the certificate was not checked";
@@ -27,54 +26,49 @@ internal static class TlsHandshake
             (problem, expiry) = (found, end);
             return true;
         });
-        SslStream stream = await Dialer.SecureAsync(socket, tls => tls.AuthenticateAsServerAsync(options, cancel)).ConfigureAwait(false);
+        await stream.AuthenticateAsServerAsync(options).ConfigureAwait(false);
         if (problem is null)
         {
-            return (stream, PeerOf(stream, expiry));
+            return PeerOf(stream, expiry);
         }
 
-        await RefuseAsync(stream, problem, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await stream.DisposeAsync().ConfigureAwait(false);
+        await RefuseAsync(stream, problem).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         throw new AuthenticationException(problem);
     }
 
-    /// <summary>Dials a node, whose certificate must hold exactly <paramref name="expectedName"/>.</summary>
+    /// <summary>Calls a node, whose certificate must hold exactly <paramref name="expectedName"/>.</summary>
     /// <exception cref="AuthenticationException">The peer is not acceptable.</exception>
-    public static async Task<(SslStream Stream, PeerCertificate Peer)> CallAsync(
-        EndPoint address, TlsCredentials credentials, string expectedName, CancellationToken cancel)
+    public static async Task<PeerCertificate> CallAsync(SslStream stream, TlsCredentials credentials, string expectedName)
     {
         DateTime? expiry = null;
-        var stream = (SslStream)await DialAsync(address, credentials.Current, expectedName, matchHost: false, end => expiry = end, cancel).ConfigureAwait(false);
+        SslClientAuthenticationOptions options = OptionsFor(credentials.Current, expectedName, matchHost: false, end => expiry = end);
+        await stream.AuthenticateAsClientAsync(options).ConfigureAwait(false);
         PeerCertificate peer = PeerOf(stream, expiry);
-        if (!peer.Proves(expectedName))
-        {
-            await stream.DisposeAsync().ConfigureAwait(false);
-            throw new AuthenticationException($"the peer's certificate proves {peer}, not {expectedName}: it has the wrong name");
-        }
-
-        return (stream, peer);
+        return peer.Proves(expectedName)
+            ? peer
+            : throw new AuthenticationException($"the peer's certificate proves {peer}, not {expectedName}: it has the wrong name");
     }
 
     /// <summary>Dials a web service, whose certificate must match its host name.</summary>
     /// <exception cref="AuthenticationException">The service is not acceptable.</exception>
     public static Task<Stream> CallServiceAsync(DnsEndPoint address, TlsCredentials credentials, CancellationToken cancel) =>
-        DialAsync(address, credentials.Current, address.Host, matchHost: true, expires: null, cancel);
+        Dialer.DialAsync(address, OptionsFor(credentials.Current, address.Host, matchHost: true, expires: null), configure: null, cancel);
 
-    private static Task<Stream> DialAsync(EndPoint address, TlsMaterial material, string name, bool matchHost, Action<DateTime?>? expires, CancellationToken cancel)
+    private static SslClientAuthenticationOptions OptionsFor(TlsMaterial material, string name, bool matchHost, Action<DateTime?>? expires)
     {
         SslClientAuthenticationOptions options = TlsPolicy.ForDialing(name, material.Authorities, matchHost, expires);
         options.ClientCertificateContext = material.Own;
-        return Dialer.DialAsync(address, options, configure: null, cancel);
+        return options;
     }
 
-    private static async Task RefuseAsync(SslStream stream, string problem, CancellationToken cancel)
+    private static async Task RefuseAsync(SslStream stream, string problem)
     {
         using var output = new PooledBuffer();
         ControlFrames.Encoder.Encode(new Goodbye(GoodbyeReason.NotAuthorized, problem), new FrameWriter(output, FrameLimits.BeforeHello));
-        await stream.WriteAsync(output.WrittenMemory, cancel).ConfigureAwait(false);
+        await stream.WriteAsync(output.WrittenMemory).ConfigureAwait(false);
 
         // Discard the peer's hello: closing with unread input sends a reset, which can overtake the goodbye.
-        _ = await stream.ReadAsync(new byte[FrameLimits.BeforeHello.MaxBodyBytes], cancel).ConfigureAwait(false);
+        _ = await stream.ReadAsync(new byte[FrameLimits.BeforeHello.MaxBodyBytes]).ConfigureAwait(false);
     }
 
     private static PeerCertificate PeerOf(SslStream stream, DateTime? expiry) => stream.RemoteCertificate is X509Certificate2 certificate

@@ -5,10 +5,10 @@ using System.Security.Authentication;
 
 namespace ActorPhysics.Wire.Dialing;
 
-/// <summary>Opens outgoing streams for clients, nodes and effect deliveries.</summary>
+/// <summary>Opens outgoing streams for clients and effect deliveries.</summary>
 internal static class Dialer
 {
-    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Connects to the first address of <paramref name="target"/> that accepts. Returns an <see cref="SslStream"/> if <paramref name="tls"/> is given.</summary>
     /// <param name="configure">Sets options of the connected socket.</param>
@@ -81,7 +81,7 @@ internal static class Dialer
     }
 
     /// <summary>Runs a TLS handshake on a connected socket, and closes the socket if it fails.</summary>
-    public static async Task<SslStream> SecureAsync(Socket socket, Func<SslStream, Task> handshake)
+    private static async Task<SslStream> SecureAsync(Socket socket, Func<SslStream, Task> handshake)
     {
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try

@@ -33,6 +33,12 @@ public sealed class AddressTests
 
         using Socket socket = await Dialer.ConnectAsync([silent.Address, IPAddress.Loopback], silent.Port, CancellationToken.None).Within();
         Assert.Equal(IPAddress.Loopback, ((IPEndPoint)socket.RemoteEndPoint!).Address.MapToIPv4());
+
+        var won = new TaskCompletionSource<Socket?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var race = new ConnectRace(node.Loop, [silent.Address, IPAddress.Loopback], silent.Port, (winner, _) => won.SetResult(winner));
+        await node.Loop.InvokeAsync(race.Start);
+        using Socket? ofNode = await won.Task.Within();
+        Assert.Equal(node.Address, ofNode?.RemoteEndPoint);
     }
 
     [Fact]

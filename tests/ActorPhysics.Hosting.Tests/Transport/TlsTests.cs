@@ -264,7 +264,9 @@ public sealed class TlsTests : IDisposable
         var caller = new TlsCredentials(issuer.IssueNode(1), _logger);
         for (int round = 0; round < 3; round++)
         {
-            (SslStream stream, PeerCertificate proven) = await TlsHandshake.CallAsync(node.Address, caller, CertificateMaker.NameOf(2), CancellationToken.None).Within();
+            using RawPeer plain = await RawPeer.ConnectAsync(node.Address);
+            var stream = new SslStream(plain.Stream);
+            PeerCertificate proven = await TlsHandshake.CallAsync(stream, caller, CertificateMaker.NameOf(2)).Within();
             using var peer = new RawPeer(stream);
 
             // Reading also takes the session ticket with which the next handshake could resume.
