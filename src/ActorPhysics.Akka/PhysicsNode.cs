@@ -64,6 +64,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         Settings = PhysicsSettings.Read(system.Settings.Config);
         setup.Complete?.Invoke(setup, system);
         SystemChecks.Run(system, Settings);
+        HeartbeatReplies.MoveOffPool(system);
         RestoreSettings.CheckClusterId(Settings.Options);
         SingleNode = SingleNodeGuard.StartIfNeeded(system, Settings);
         NodeDiscovery.StartIfConfigured(system, Settings.Options);

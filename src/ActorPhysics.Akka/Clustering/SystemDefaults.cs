@@ -32,10 +32,30 @@ internal static class SystemDefaults
         }
         """;
 
+    // By default Akka runs all of these on the thread pool. See docs/design/thread-pool.md.
+    private static readonly string Threads = FormattableString.Invariant($$"""
+        akka.scheduler.implementation = "ActorPhysics.Akka.Loops.ThreadScheduler, ActorPhysics.Akka"
+        akka.cluster.use-dispatcher = actorphysics-heartbeats
+        actorphysics-heartbeats {
+          type = Dispatcher
+          executor = "ActorPhysics.Akka.Loops.BlockingExecutorConfigurator, ActorPhysics.Akka"
+          dedicated-thread-pool.thread-count = 2
+        }
+        actorphysics-parallel-remoting {
+          type = Dispatcher
+          executor = "ActorPhysics.Akka.Loops.BlockingExecutorConfigurator, ActorPhysics.Akka"
+          dedicated-thread-pool.thread-count = {{Math.Clamp(Environment.ProcessorCount, 2, 16)}}
+        }
+        """);
+
     /// <summary>Whatever the application has set stays; only its lists of roles, shutdown phases and transport adapters are extended.</summary>
     public static Config AddTo(Config application)
     {
-        Config config = TransportGuard.AddTo(FinalSnapshotPhase.AddTo(application.WithFallback(Remoting)));
+        Config config = TransportGuard.AddTo(FinalSnapshotPhase.AddTo(application.WithFallback(Remoting).WithFallback(Threads)));
+        if (!config.HasPath("akka.remote.default-remote-dispatcher"))
+        {
+            config = config.WithFallback("akka.remote.use-dispatcher = actorphysics-parallel-remoting");
+        }
 
         // A singleton may load its lease before the node has added the reference file.
         config = config.WithFallback(PhysicsSettings.Reference.GetConfig("akka.coordination").Root.AtKey("coordination").Root.AtKey("akka"));

@@ -13,7 +13,7 @@ namespace ActorPhysics.Akka.Loops;
 /// message to that actor, behind those that wait already, so that what arrives together is handled as one batch. Which loops may use each other's actors
 /// follows from their <see cref="NodeThreads"/>.
 /// </summary>
-internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAdapter log) : INetworkLoop
+internal sealed class ActorLoop(IActorRef self, ILoggingAdapter log) : INetworkLoop
 {
     private const int MostTurns = 64;
 
@@ -24,7 +24,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     private readonly TimerQueue _timers = new();
     private readonly Queue<ILoopWork> _posted = new();
     private readonly Queue<IFlushable> _toFlush = new();
-    private ICancelable? _alarm;
+    private Alarm? _alarm;
     private MonotonicTime _alarmDue = MonotonicTime.Never;
     private MonotonicTime _now;
     private bool _turnTold;
@@ -154,7 +154,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
         }
     }
 
-    /// <summary>One message of the system's scheduler wakes the loop for the next timer; a later timer waits for that one to be over.</summary>
+    /// <summary>One message wakes the loop for the next timer; a later timer waits for that one to be over.</summary>
     private void Arm()
     {
         MonotonicTime due = _timers.NextDue;
@@ -165,7 +165,8 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
 
         _alarm?.Cancel();
         _alarmDue = due;
-        _alarm = scheduler.ScheduleTellOnceCancelable(due.Since(BootClock.Read()), self, Alarm.Instance, ActorRefs.NoSender);
+        _alarm = new Alarm(self);
+        TimerThread.Shared.TryAdd(_alarm, due.Since(BootClock.Read()));
     }
 
     private sealed class Turn : INoSerializationVerificationNeeded
@@ -173,9 +174,15 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
         public static Turn Instance { get; } = new();
     }
 
-    private sealed class Alarm : INoSerializationVerificationNeeded
+    private sealed class Alarm(IActorRef actor) : ITimedWork, INoSerializationVerificationNeeded
     {
-        public static Alarm Instance { get; } = new();
+        private volatile IActorRef? _actor = actor;
+
+        public bool IsCancelled => _actor is null;
+
+        public void Cancel() => _actor = null;
+
+        public void Run() => _actor?.Tell(this, ActorRefs.NoSender);
     }
 
     private sealed class Work(ILoopWork item) : INoSerializationVerificationNeeded

@@ -16,7 +16,7 @@ internal sealed class ConfigActor(StrongBox<ActorLoop> loop) : UntypedActor
     {
         var loop = new StrongBox<ActorLoop>();
         IActorRef actor = parent.ActorOf(Props.Create(() => new ConfigActor(loop)).WithDispatcher(threads.DispatcherOf(loop: null)), "config");
-        return loop.Value = new ActorLoop(actor, parent.System.Scheduler, parent.GetLogger());
+        return loop.Value = new ActorLoop(actor, parent.GetLogger());
     }
 
     protected override void OnReceive(object message) => loop.Value!.Iterate(static mail => mail.Loop.Take(mail.Message), (Loop: loop.Value, Message: message));

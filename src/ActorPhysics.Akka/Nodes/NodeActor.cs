@@ -75,7 +75,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _clock = clock;
         _entities = entities;
         (_settings, _setup, _rules, _findings, _started, _ended) = (settings, setup, rules, findings, started, ended);
-        _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
+        _loop = new ActorLoop(Self, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
         _outbox = new PeerOutbox(_loop, _roster, settings.Cluster);
         _calls = new PeerCalls((ExtendedActorSystem)Context.System, _roster, _outbox);

@@ -12,8 +12,9 @@ using DotNetty.Transport.Channels;
 namespace ActorPhysics.Akka.Remoting;
 
 /// <summary>
-/// Gives each TLS connection of Akka.Remote a <see cref="HandshakeHandler"/>, and ends a node whose remoting has stopped. Akka.Remote loads it as an
-/// adapter, but gets its own transport back, so addresses and bytes stay the same. See docs/design/akka-connections.md.
+/// Sees each connection of Akka.Remote begin: it joins the <see cref="InlineSockets"/>, and with TLS it gets a <see cref="HandshakeHandler"/>. The
+/// guard also ends a node whose remoting has stopped. Akka.Remote loads it as an adapter, but gets its own transport back, so addresses and bytes
+/// stay the same. See docs/design/akka-connections.md.
 /// </summary>
 internal sealed class TransportGuard : ITransportAdapterProvider
 {
@@ -46,11 +47,17 @@ internal sealed class TransportGuard : ITransportAdapterProvider
             foreach (DotNettyInternals transport in system.Provider is IRemoteActorRefProvider remote ? DotNettyInternals.AllOf(remote) : [])
             {
                 IChannel listener = transport.Listener!;
+                GuardOutgoing(transport, system);
                 if (transport.HasTls)
                 {
-                    GuardOutgoing(transport, system);
                     Task.Run(() => VerifyAsync(transport, system.Provider.DefaultAddress)).GetAwaiter().GetResult();
-                    listener.Pipeline.AddFirst(new IncomingHook(HandlersFor(system)));
+                }
+
+                listener.Pipeline.AddFirst(new IncomingHook(HandlersFor(transport, system)));
+                InlineSockets.WarnIfUnsupported(system);
+                foreach (IChannel channel in transport.Connections.Append(listener))
+                {
+                    InlineSockets.Add(channel);
                 }
 
                 _ = NodeExit.Of(system).FailAfterAsync(listener.CloseCompletion, "Akka.Remote has stopped listening");
@@ -89,12 +96,21 @@ internal sealed class TransportGuard : ITransportAdapterProvider
 
     private static bool AsksForTls(Config config) => config.GetString($"{Tcp}.enable-ssl") is "on" or "true" or "yes";
 
-    private static Func<HandshakeHandler> HandlersFor(ActorSystem system)
+    private static void Prepare(IChannel channel, Func<HandshakeHandler>? newHandler)
+    {
+        InlineSockets.Add(channel);
+        if (newHandler is not null)
+        {
+            channel.Pipeline.AddLast(newHandler());
+        }
+    }
+
+    private static Func<HandshakeHandler>? HandlersFor(DotNettyInternals transport, ActorSystem system)
     {
         var failures = new HandshakeLog(TimeProvider.System);
         ILoggingAdapter log = Logging.GetLogger(system, typeof(TransportGuard));
         TimeSpan timeout = new AkkaProtocolSettings(system.Settings.Config).HandshakeTimeout;
-        return () => new HandshakeHandler(failures, log, timeout);
+        return transport.HasTls ? () => new HandshakeHandler(failures, log, timeout) : null;
     }
 
     private static void GuardOutgoing(DotNettyInternals transport, ActorSystem system)
@@ -105,7 +121,7 @@ internal sealed class TransportGuard : ITransportAdapterProvider
             return;
         }
 
-        Func<HandshakeHandler> newHandler = HandlersFor(system);
+        Func<HandshakeHandler>? newHandler = HandlersFor(transport, system);
         transport.ClientLoops = new MultithreadEventLoopGroup(group => new OutgoingLoop(group, newHandler), former.Items.Count());
         if (transport.Listener is null)
         {
@@ -114,6 +130,11 @@ internal sealed class TransportGuard : ITransportAdapterProvider
         }
 
         system.RegisterOnTermination(() => _ = former.ShutdownGracefullyAsync());
+        if (newHandler is null)
+        {
+            return;
+        }
+
         foreach (IChannel channel in transport.Connections.Where(channel => channel.EventLoop.Parent == former))
         {
             channel.EventLoop.Execute(() => GuardIfPending(channel, newHandler()));
@@ -150,21 +171,21 @@ internal sealed class TransportGuard : ITransportAdapterProvider
     }
 
     /// <summary>After the registration, Akka.Remote puts TLS at the front of the pipeline and its own handlers at the end.</summary>
-    private sealed class OutgoingLoop(IEventLoopGroup group, Func<HandshakeHandler> newHandler) : SingleThreadEventLoop(group), IEventLoopGroup
+    private sealed class OutgoingLoop(IEventLoopGroup group, Func<HandshakeHandler>? newHandler) : SingleThreadEventLoop(group), IEventLoopGroup
     {
         Task IEventLoopGroup.RegisterAsync(IChannel channel)
         {
-            channel.Pipeline.AddLast(newHandler());
+            Prepare(channel, newHandler);
             return RegisterAsync(channel);
         }
     }
 
     /// <summary>The messages in a listener's pipeline are the connections that it has accepted.</summary>
-    private sealed class IncomingHook(Func<HandshakeHandler> newHandler) : ChannelHandlerAdapter
+    private sealed class IncomingHook(Func<HandshakeHandler>? newHandler) : ChannelHandlerAdapter
     {
         public override void ChannelRead(IChannelHandlerContext context, object message)
         {
-            ((IChannel)message).Pipeline.AddLast(newHandler());
+            Prepare((IChannel)message, newHandler);
             context.FireChannelRead(message);
         }
     }

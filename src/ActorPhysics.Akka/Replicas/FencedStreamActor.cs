@@ -53,7 +53,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
         (_hosted, _node) = (hosted, node);
         (JournalPluginId, SnapshotPluginId) = (node.Settings.Journal, node.Settings.SnapshotStore);
         PersistenceId = IdOf(node.Settings.Cluster, hosted.Stream);
-        Loop = new ActorLoop(_self, Context.System.Scheduler, _log);
+        Loop = new ActorLoop(_self, _log);
         Fence = new JournalFence(() => _self.Tell(CheckFence.Instance), node.Settings is { DeletesTrimmed: true, Wal: null }, isExclusive: node.Settings.Wal is not null);
         _sqlite = node.Highest is { } highest ? new SqliteFenceCheck(node.Settings.SqliteJournal!, highest, PersistenceId, JournalProbe.IdOf(node.Settings)) : null;
         _history = new StreamHistory(hosted.Stream, new MessageReader(Context.System, JournalPluginId, IdOf(node.Settings.Cluster, hosted.Stream)).Read);

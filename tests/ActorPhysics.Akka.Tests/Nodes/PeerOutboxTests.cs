@@ -14,7 +14,7 @@ public sealed class PeerOutboxTests() : TestKit("akka.test.single-expect-default
     [Fact]
     public async Task One_turn_makes_one_bounded_message_but_not_for_an_earlier_release()
     {
-        var loop = new ActorLoop(ActorRefs.Nobody, Sys.Scheduler, Sys.Log);
+        var loop = new ActorLoop(ActorRefs.Nobody, Sys.Log);
         var outbox = new PeerOutbox(loop, new NodeRoster((ExtendedActorSystem)Sys, Peer, TestActor, [new(Peer, "peer", "127.0.0.1:1")]), "shop");
         void Turn(int[] sizes)
         {
@@ -38,7 +38,7 @@ public sealed class PeerOutboxTests() : TestKit("akka.test.single-expect-default
     [Fact]
     public async Task Calls_share_a_message_only_with_a_peer_that_says_that_it_reads_them()
     {
-        var loop = new ActorLoop(ActorRefs.Nobody, Sys.Scheduler, Sys.Log);
+        var loop = new ActorLoop(ActorRefs.Nobody, Sys.Log);
         var roster = new NodeRoster((ExtendedActorSystem)Sys, Peer, TestActor, [new(Peer, "peer", "127.0.0.1:1")]);
         var outbox = new PeerOutbox(loop, roster, "shop");
         var calls = new PeerCalls((ExtendedActorSystem)Sys, roster, outbox);

@@ -17,7 +17,7 @@ public sealed class YieldingWorkTests() : TestKit($$"""
     [InlineData(2)]
     public async Task Other_actors_of_the_thread_run_before_long_work_continues(int loops)
     {
-        var threads = new NodeThreads(Sys, new ActorLoop(ActorRefs.Nobody, Sys.Scheduler, Sys.Log), loops);
+        var threads = new NodeThreads(Sys, new ActorLoop(ActorRefs.Nobody, Sys.Log), loops);
         string shared = threads.DispatcherOf(threads.Loops?.GroupLoops[0]);
         IActorRef other = Sys.ActorOf(SimpleEchoActor.Props().WithDispatcher(shared));
         await other.Ask("started", RemainingOrDefault);
@@ -31,7 +31,7 @@ public sealed class YieldingWorkTests() : TestKit($$"""
 
     private sealed class Worker(IActorRef other, IActorRef observer) : UntypedActor, ILoopWork
     {
-        private readonly ActorLoop _loop = new(Context.Self, Context.System.Scheduler, Context.GetLogger());
+        private readonly ActorLoop _loop = new(Context.Self, Context.GetLogger());
 
         public void RunOnLoop() => observer.Tell("continued");
 
