@@ -9,6 +9,7 @@ namespace ActorPhysics.Akka.Persistence;
 internal sealed class MessageReader(ActorSystem system, string pluginId, string persistenceId)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StopCheckInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The appends by message number. Blocks.</summary>
     /// <exception cref="JournalUnavailableException">The plugin failed or did not answer, or the system stops.</exception>
@@ -16,18 +17,18 @@ internal sealed class MessageReader(ActorSystem system, string pluginId, string 
     {
         try
         {
-            var result = new TaskCompletionSource<Dictionary<long, RecordsAppended>>(TaskCreationOptions.RunContinuationsAsynchronously);
             IActorRef journal = global::Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(pluginId);
-            IActorRef collector = system.ActorOf(Props.Create<Collector>(result).WithDeploy(Deploy.Local));
-            try
+            var collector = new Collector(((ExtendedActorSystem)system).Provider);
+            journal.Tell(new ReplayMessages(first, last, last - first + 1, persistenceId, collector), collector);
+            for (TimeSpan waited = TimeSpan.Zero; Task.WaitAny([collector.Result], StopCheckInterval) < 0; waited += StopCheckInterval)
             {
-                journal.Tell(new ReplayMessages(first, last, last - first + 1, persistenceId, collector), collector);
-                return result.Task.WaitAsync(Timeout).GetAwaiter().GetResult();
+                if (waited >= Timeout || journal is ActorRefWithCell { Underlying.IsTerminated: true })
+                {
+                    throw new TimeoutException("The journal has not answered.");
+                }
             }
-            finally
-            {
-                system.Stop(collector);
-            }
+
+            return collector.Result.GetAwaiter().GetResult();
         }
         catch (Exception fault)
         {
@@ -37,11 +38,19 @@ internal sealed class MessageReader(ActorSystem system, string pluginId, string 
         }
     }
 
-    internal sealed class Collector(TaskCompletionSource<Dictionary<long, RecordsAppended>> result) : UntypedActor
+    /// <summary>Takes the replies on the journal's thread, one at a time. An actor would need the thread pool to start.</summary>
+    private sealed class Collector(IActorRefProvider provider) : MinimalActorRef
     {
         private readonly Dictionary<long, RecordsAppended> _messages = [];
+        private readonly TaskCompletionSource<Dictionary<long, RecordsAppended>> _result = new();
 
-        protected override void OnReceive(object message)
+        public Task<Dictionary<long, RecordsAppended>> Result => _result.Task;
+
+        public override ActorPath Path { get; } = provider.TempPath();
+
+        public override IActorRefProvider Provider => provider;
+
+        protected override void TellInternal(object message, IActorRef sender)
         {
             switch (message)
             {
@@ -49,16 +58,14 @@ internal sealed class MessageReader(ActorSystem system, string pluginId, string 
                     _messages[number] = appended;
                     break;
                 case RecoverySuccess:
-                    result.TrySetResult(_messages);
+                    _result.TrySetResult(_messages);
                     break;
                 case ReplayMessagesFailure failure:
-                    result.TrySetException(failure.Cause);
+                    _result.TrySetException(failure.Cause);
                     break;
                 default:
                     break;
             }
         }
-
-        protected override void PostStop() => result.TrySetCanceled();
     }
 }

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Persistence;
 using Akka.Actor;
 using Akka.Persistence;
@@ -12,9 +13,7 @@ namespace ActorPhysics.Akka.Wal;
 internal sealed class WalJournal : WriteJournalBase
 {
     private readonly Dictionary<string, WalStream> _streams = new(StringComparer.Ordinal);
-
-    // Replays block, so few of them may hold threads of the pool.
-    private readonly TaskScheduler _readers = new ConcurrentExclusiveSchedulerPair(TaskScheduler.Default, maxConcurrencyLevel: 2).ConcurrentScheduler;
+    private readonly WorkThreads _readers = new("log replays", maxThreads: 2);
 
     protected override bool Receive(object message)
     {

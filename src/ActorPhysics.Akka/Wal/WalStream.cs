@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Persistence;
 using Akka.Actor;
 using Akka.Persistence;
@@ -6,7 +7,7 @@ using Akka.Persistence;
 namespace ActorPhysics.Akka.Wal;
 
 /// <summary>The events of one persistence id. It takes one write at a time, and only the next sequence number. Used within the <see cref="WalJournal"/>.</summary>
-internal sealed class WalStream(WalStore store, JournalStreamId id, IActorRef journal, TaskScheduler readers) : IJournalCallback
+internal sealed class WalStream(WalStore store, JournalStreamId id, IActorRef journal, WorkThreads readers) : IJournalCallback
 {
     private const int RecordOverheadBytes = 64;
     private const int EventsPerRead = 128;
@@ -78,7 +79,7 @@ internal sealed class WalStream(WalStore store, JournalStreamId id, IActorRef jo
             return;
         }
 
-        _ = Task.Factory.StartNew(() => request.PersistentActor.Tell(Read(request), ActorRefs.NoSender), CancellationToken.None, TaskCreationOptions.HideScheduler, readers);
+        readers.Run(() => request.PersistentActor.Tell(Read(request), ActorRefs.NoSender));
     }
 
     /// <summary>A crash may undo the deletion. Replicas ignore the events that they have trimmed.</summary>
