@@ -209,8 +209,7 @@ internal sealed class Batch(
     {
         try
         {
-            UniqueClaim[] claims =
-                await UniqueValues.ClaimAsync(runtime.Caller, known, owner.Key, gained, UniqueValues.Timeout).ConfigureAwait(false);
+            UniqueClaim[] claims = await runtime.Claims.ClaimAsync(known, owner.Key, gained).ConfigureAwait(false);
             if (Array.Find(claims, claim => claim.Holders.Count > 0) is { } taken)
             {
                 return new RefusedException(taken.Refusal);

@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client.Transactions;
-using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Protos.Entities;
@@ -16,12 +15,11 @@ internal static class ClaimingCommit
     /// <param name="answer">Is called on the shard's loop, with what the replica would have answered to the commit alone.</param>
     public static async Task RunAsync(EntityShard shard, EntityRequest request, UniqueClaim[] claims, Action<PeerAnswer> answer)
     {
-        EntityCaller caller = shard.Runtime.Caller;
         List<TransactionStep> steps =
             [UniqueValues.StepOf(request.Key, request.Commit), .. UniqueValues.StepsOfLocks(claims, shard.Runtime.NewVersion)];
         try
         {
-            TransactionOutcome outcome = await caller.Transactions.ExecuteAsync(steps, Timeout, CancellationToken.None).ConfigureAwait(false);
+            TransactionOutcome outcome = await shard.Runtime.Claims.CommitAsync(steps, Timeout).ConfigureAwait(false);
             shard.Post(() => Conclude(shard, request, outcome, answer));
         }
         catch (Exception fault)

@@ -49,6 +49,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         RunHandlers = runHandlers;
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
+        Claims = new ClaimClient(node, caller);
         _consumers = new ConsumerReports(caller);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
         Deliverer = new EntityDeliverer(caller);
@@ -72,6 +73,7 @@ internal sealed class EntityRuntime : IEntityRuntime
 
     public OutboxDesk Outboxes { get; }
     public EntityCaller Caller { get; }
+    public ClaimClient Claims { get; }
     public EntityDeliverer Deliverer { get; }
 
     /// <summary>Whether a client has called one of this node's entities just now.</summary>

@@ -22,7 +22,7 @@ internal static class RepairPlans
         ByteString before = batch.State.Bytes;
         GainedValue[] gained = UniqueValues.GainedBy(type, before, outcome.State);
         GainedValue[] freed = UniqueValues.GainedBy(type, outcome.State, before);
-        UniqueClaim[] claims = await UniqueValues.ClaimAsync(runtime.Caller, type, key, gained, UniqueValues.Timeout).ConfigureAwait(false);
+        UniqueClaim[] claims = await runtime.Claims.ClaimAsync(type, key, gained).ConfigureAwait(false);
         foreach (EntityRow holder in claims.SelectMany(claim => claim.Holders))
         {
             holder.State = ByteString.Empty;

@@ -68,7 +68,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         try
         {
             GainedValue[] gained = UniqueValues.GainedBy(type, before.Bytes, after.Bytes);
-            result.Claims.AddRange(await UniqueValues.ClaimAsync(Runtime.Caller, type, Key, gained, UniqueValues.Timeout).ConfigureAwait(false));
+            result.Claims.AddRange(await Runtime.Claims.ClaimAsync(type, Key, gained).ConfigureAwait(false));
             return AnswerOf(result);
         }
         catch (RequestException unanswered)

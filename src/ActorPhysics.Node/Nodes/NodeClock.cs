@@ -84,6 +84,9 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
     /// </summary>
     public bool MayStandStill { get; init; }
 
+    /// <summary>False if a test or the simulator supplies the time, and fires the timers.</summary>
+    public bool IsRealTime => _machine == System;
+
     public override long TimestampFrequency => _machine.TimestampFrequency;
 
     public override TimeZoneInfo LocalTimeZone => _machine.LocalTimeZone;

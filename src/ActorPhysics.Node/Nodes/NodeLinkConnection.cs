@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
@@ -17,8 +18,11 @@ internal sealed class NodeLinkConnection : MessageConnection
     private NodeLinkConnection(ClientCore core, NodeLink link, NodeCore node)
         : base(core, link) => (_node, _requests) = (node, new LoopQueue<Request>(node.Loop, Send));
 
+    private WorkThreads? AnswersOn { get; init; }
+
     /// <param name="node">Returns null while the node does not run.</param>
-    public static ClientOptions OptionsFor(NodeOptions options, TimeProvider time, Func<NodeCore?> node) => new()
+    /// <param name="answersOn">Where the client gets its answers; null for the node's loop.</param>
+    public static ClientOptions OptionsFor(NodeOptions options, TimeProvider time, Func<NodeCore?> node, WorkThreads? answersOn = null) => new()
     {
         Nodes = [.. options.Cluster.Nodes.Select(each => new NodeAddress(each.Address.Host, each.Address.Port))],
         Cluster = GroupPlan.ClusterOf(options.Cluster),
@@ -29,7 +33,7 @@ internal sealed class NodeLinkConnection : MessageConnection
         MaxPendingBytes = 512L * 1024 * 1024,
         PrefersLeases = options.Protocol.Lease is { Enabled: true, ForStrongReads: true },
         Dialer = (core, link) => node() is { } running
-            ? Task.FromResult(link.Attach(new NodeLinkConnection(core, link, running)))
+            ? Task.FromResult(link.Attach(new NodeLinkConnection(core, link, running) { AnswersOn = answersOn }))
             : Task.FromException<NodeConnection>(new DialException("The node has not started.")),
     };
 
@@ -53,6 +57,12 @@ internal sealed class NodeLinkConnection : MessageConnection
             Node = _node.Directory.Nodes.FirstOrDefault(each => NodeAddress.TryParse(each.Address, out NodeAddress? address) && address == Link.Address).Node;
         }
 
+        if (Node == default && _node.Directory.Nodes.Length == 1)
+        {
+            // A single Akka.NET node needs no usable address.
+            Node = _node.Id;
+        }
+
         if (Node == default)
         {
             OnAnswer(request.Id, PeerAnswer.Failed(ResponseOutcome.Unavailable, "no node is known at this address"));
@@ -65,7 +75,21 @@ internal sealed class NodeLinkConnection : MessageConnection
         }
     }
 
-    private void OnAnswer(RequestId request, PeerAnswer answer) => Receive(answer.ToResponse() with { RequestId = request }, answer.Proof);
+    private void OnAnswer(RequestId request, PeerAnswer answer)
+    {
+        if (AnswersOn is { } thread)
+        {
+            DeliverOn(thread, request, answer);
+        }
+        else
+        {
+            Deliver(request, answer);
+        }
+    }
+
+    private void DeliverOn(WorkThreads thread, RequestId request, PeerAnswer answer) => thread.Run(() => Deliver(request, answer));
+
+    private void Deliver(RequestId request, PeerAnswer answer) => Receive(answer.ToResponse() with { RequestId = request }, answer.Proof);
 
     private readonly record struct Request(RequestId Id, GroupId Group, RequestKind Kind, byte[] Operation, TimeSpan Timeout, byte[] Token);
 }

@@ -1,0 +1,38 @@
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Makes a leader's requests for unique values. Clients of other nodes wait for them, so they do without the thread pool.</summary>
+internal sealed class ClaimClient(NodeCore node, EntityCaller ordinary)
+{
+    private readonly Lazy<(OffPoolClient, EntityCaller)> _own = new(() =>
+    {
+        var connection = new OffPoolClient(node, ordinary.Client);
+        return (connection, new EntityCaller(connection.Client) { IsOfNode = true });
+    });
+
+    /// <inheritdoc cref="UniqueValues.ClaimAsync"/>
+    public Task<UniqueClaim[]> ClaimAsync(EntityType type, ByteString entity, GainedValue[] gained) => gained is []
+        ? Task.FromResult<UniqueClaim[]>([])
+        : RunAsync(caller => UniqueValues.ClaimAsync(caller, type, entity, gained, UniqueValues.Timeout));
+
+    public Task<TransactionOutcome> CommitAsync(List<TransactionStep> steps, TimeSpan timeout) =>
+        RunAsync(caller => caller.Transactions.ExecuteAsync(steps, timeout, CancellationToken.None));
+
+    private Task<T> RunAsync<T>(Func<EntityCaller, Task<T>> requests)
+    {
+        if (!node.Clock.IsRealTime)
+        {
+            return requests(ordinary);
+        }
+
+        (OffPoolClient connection, EntityCaller caller) = _own.Value;
+        return connection.RunAsync(() => requests(caller));
+    }
+}
