@@ -140,6 +140,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_writeoptions_disable_WAL")]
     public static partial void WriteoptionsDisableWal(nint options, int isDisabled);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_writeoptions_set_no_slowdown")]
+    public static partial void WriteoptionsSetNoSlowdown(nint options, byte isOn);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_writebatch_create")]
     public static partial nint WritebatchCreate();
 
@@ -181,6 +184,40 @@ internal static unsafe partial class Native
 
     [LibraryImport(Library, EntryPoint = "rocksdb_disable_manual_compaction")]
     public static partial void DisableManualCompaction(nint database);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_livefiles")]
+    public static partial nint Livefiles(nint database);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_livefiles_destroy")]
+    public static partial void LivefilesDestroy(nint files);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_livefiles_count")]
+    public static partial int LivefilesCount(nint files);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_livefiles_name")]
+    public static partial nint LivefilesName(nint files, int index);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_livefiles_level")]
+    public static partial int LivefilesLevel(nint files, int index);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_livefiles_size")]
+    public static partial nuint LivefilesSize(nint files, int index);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_livefiles_largest_seqno")]
+    public static partial ulong LivefilesLargestSeqno(nint files, int index);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_compaction_options_create")]
+    public static partial nint CompactionOptionsCreate();
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_compaction_options_destroy")]
+    public static partial void CompactionOptionsDestroy(nint options);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_compaction_options_set_compression")]
+    public static partial void CompactionOptionsSetCompression(nint options, int kind);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_compact_files", StringMarshalling = StringMarshalling.Utf8)]
+    public static partial void CompactFiles(
+        nint database, nint options, string[] names, nuint count, int level, int pathId, nint outputs, nint outputCount, nint job, ref nint error);
 
     private static nint Load()
     {

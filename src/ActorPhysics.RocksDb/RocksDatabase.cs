@@ -5,7 +5,7 @@ using ActorPhysics.Actors.Stores;
 namespace ActorPhysics.RocksDb;
 
 /// <summary>One RocksDB database. The first byte of a key is the number of its table.</summary>
-internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint writeOptions, Action onClosed) : IEmbeddedDatabase
+internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint writeOptions, nint writeAtOnce, Action onClosed) : IEmbeddedDatabase
 {
     private const int MaxPageBytes = 512 * 1024;
     private const int ShortKeyBytes = 128;
@@ -93,15 +93,18 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
 
     public void Write(byte table, Action<IStoreWriter> write)
     {
-        using var use = new Use(this, null);
-        using var writer = new Writer(_database, writeOptions, table);
-        write(writer);
-        writer.Flush();
+        if (!TryWrite(writeOptions, table, write))
+        {
+            throw new IOException("RocksDB: a write was left incomplete");
+        }
     }
+
+    public bool TryWrite(byte table, Action<IStoreWriter> write) => TryWrite(writeAtOnce, table, write);
 
     public void Checkpoint(string folder)
     {
         using var use = new Use(this, null);
+        SmallFiles.MergeIfDue(_database);
         nint error = 0;
         nint checkpoint = Native.CheckpointObjectCreate(_database, ref error);
         Native.Check(error);
@@ -182,6 +185,15 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         return false;
     }
 
+    private bool TryWrite(nint options, byte table, Action<IStoreWriter> write)
+    {
+        using var use = new Use(this, null);
+        using var writer = new Writer(_database, options, table);
+        write(writer);
+        writer.Flush();
+        return !writer.HasStalled;
+    }
+
     private void IfOpen(Action<nint> call)
     {
         _gate.EnterReadLock();
@@ -251,6 +263,9 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         private readonly byte[] _room = new byte[ShortKeyBytes];
         private long _bytes;
 
+        /// <summary>From then on it drops the changes.</summary>
+        public bool HasStalled { get; private set; }
+
         public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
         {
             ReadOnlySpan<byte> stored = KeyOf(table, key, _room);
@@ -268,8 +283,22 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         public void Flush()
         {
             nint error = 0;
-            Native.Write(database, options, _batch, ref error);
-            Native.Check(error);
+            if (!HasStalled)
+            {
+                Native.Write(database, options, _batch, ref error);
+            }
+
+            // The C API gives a status only as text.
+            if (MemoryMarshal.CreateReadOnlySpanFromNullTerminated((byte*)error).StartsWith("Result incomplete"u8))
+            {
+                HasStalled = true;
+                Native.Free(error);
+            }
+            else
+            {
+                Native.Check(error);
+            }
+
             Native.WritebatchClear(_batch);
             _bytes = 0;
         }

@@ -69,7 +69,7 @@ internal sealed class RocksDbEngine : IStoreEngine
             nint database = Native.Open(options, folder, ref error);
             Native.Check(error);
             Interlocked.Increment(ref _open);
-            return new RocksDatabase(database, _shared.Read, _shared.Write, onClosed: () => Interlocked.Decrement(ref _open));
+            return new RocksDatabase(database, _shared.Read, _shared.Write, _shared.WriteAtOnce, onClosed: () => Interlocked.Decrement(ref _open));
         }
         finally
         {
@@ -89,15 +89,17 @@ internal sealed class RocksDbEngine : IStoreEngine
         Native.BlockBasedOptionsSetPartitionFilters(table, 1);
         Native.BlockBasedOptionsSetFormatVersion(table, TableFormat);
 
-        var shared = new SharedOptions(Native.OptionsCreate(), Native.ReadoptionsCreate(), Native.WriteoptionsCreate());
+        var shared = new SharedOptions(Native.OptionsCreate(), Native.ReadoptionsCreate(), Native.WriteoptionsCreate(), Native.WriteoptionsCreate());
         Native.OptionsSetBlockBasedTableFactory(shared.Database, table);
         Native.OptionsSetWriteBufferManager(shared.Database, Native.WriteBufferManagerCreateWithCache(cacheBytes / 3 * 2, cache, allowStall: 0));
         Native.OptionsAddCompactOnDeletionCollectorFactoryDelRatio(shared.Database, window: 2 * DenseDeletions, DenseDeletions, ratio: 0.5);
 
         // The group's log is the write-ahead log.
         Native.WriteoptionsDisableWal(shared.Write, 1);
+        Native.WriteoptionsDisableWal(shared.WriteAtOnce, 1);
+        Native.WriteoptionsSetNoSlowdown(shared.WriteAtOnce, 1);
         return shared;
     }
 
-    private sealed record SharedOptions(nint Database, nint Read, nint Write);
+    private sealed record SharedOptions(nint Database, nint Read, nint Write, nint WriteAtOnce);
 }

@@ -16,7 +16,7 @@ internal sealed class ApplyScheduler(ReplicaActor replica, IEventLoop loop)
         }
 
         _isWaiting = true;
-        bool waitsForStore = replica.Engine.State.Database?.TryHurryCheckpoint(loop, then: replica) == true
+        bool waitsForStore = replica.Engine.State.Database?.TryAwaitWrites(loop, then: replica) == true
             || replica.Prefetcher?.TryRunEntries(entries, then: replica) == true;
         if (!waitsForStore)
         {

@@ -54,7 +54,16 @@ internal sealed class SnapshotDesk(
     public void Save(ReplicatedStateCapture capture, CaptureSnapshot order)
     {
         _isHasty = _stopTimeout.CanBeCanceled;
-        worker.Start(new SaveJob(this, capture, Hold() ?? capture.PrepareVerification(), order), loop);
+        var job = new SaveJob(this, capture, Hold() ?? capture.PrepareVerification(), order);
+        if (capture.Checkpoint is { } checkpoint)
+        {
+            // The files of a replica that has stopped meanwhile may be deleted, or belong to its successor.
+            checkpoint.CreateFiles(loop, () => worker.Start(replica.IsStopped ? new BlockingJob(capture.Dispose, static _ => { }) : job, loop));
+        }
+        else
+        {
+            worker.Start(job, loop);
+        }
     }
 
     public void Hasten() => _isHasty = true;

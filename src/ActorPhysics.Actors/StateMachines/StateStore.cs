@@ -39,6 +39,9 @@ public sealed class StateStore : IRevised
     // Dropped whenever the disk changes. A fork has none, because other threads read it.
     private RecentReads? _reads;
 
+    // Those of the recent changes that were given to another thread.
+    private FrozenChanges? _frozen;
+
     /// <summary>An empty store in memory.</summary>
     public StateStore() => _recent = new();
 
@@ -205,6 +208,7 @@ public sealed class StateStore : IRevised
         if (_added.SizeBytes >= MinAddedBatchBytes && _added.SizeBytes >= _table.BatchBytes)
         {
             WriteAdded();
+            WriteIfFull();
         }
 
         Observer?.OnChanged(key, former: null, value.ToArray());
@@ -245,17 +249,19 @@ public sealed class StateStore : IRevised
         return before;
     }
 
-    /// <summary>Passes the recent changes to the table on disk.</summary>
+    /// <summary>Passes the recent changes to the table on disk, unless that would block.</summary>
     internal void WriteBatch()
     {
+        DropWritten();
         WriteAdded();
-        if (_table is not null && _recent.Count > 0)
+        if (_table is not null && _recent.Count > 0 && _table.TryWrite(CopyRecentTo))
         {
-            _reads = null;
-            _table.Write(CopyRecentTo);
-            (_recent, _recentBytes, _hasRecentDeletions) = (new(), 0, false);
+            ClearRecent();
         }
     }
+
+    /// <summary>All changes that wait, for another thread to write; null if there are none.</summary>
+    internal FrozenChanges? FreezeChanges() => _frozen = AllChanges().Count == 0 ? null : new FrozenChanges(_recent.Fork());
 
     /// <summary>Ends a fork before the garbage collector does.</summary>
     internal void Release() => _lease?.Dispose();
@@ -275,35 +281,78 @@ public sealed class StateStore : IRevised
     private byte[]? FindOlder(ReadOnlySpan<byte> key) =>
         _added?.Find(key) ?? (_table is null ? _disk?.Get(key) : (_reads ??= new RecentReads()).Get(_table, key));
 
-    private void CopyRecentTo(IStoreWriter writer)
+    private void CopyRecentTo(IStoreWriter writer) => FrozenChanges.Copy(_recent, writer);
+
+    /// <summary>Forgets the frozen changes once they are on disk, and keeps those that were made since.</summary>
+    private void DropWritten()
     {
-        for (CowTreeCursor<byte[]?> change = _recent.Scan(default); change.MoveNext();)
+        if (_frozen is not { AreWritten: true } written)
         {
-            if (change.Value is { } value)
+            return;
+        }
+
+        CowTree<byte[]?> all = _recent;
+        ClearRecent();
+        for (CowTreeCursor<byte[]?> change = all.Scan(default); change.MoveNext();)
+        {
+            if (!written.Contains(change.Key, change.Value))
             {
-                writer.Put(change.Key, value);
-            }
-            else
-            {
-                writer.Delete(change.Key);
+                _recent.Set(change.Key, change.Value);
+                _recentBytes += change.Key.Length + (change.Value?.Length ?? 0) + ChangeOverheadBytes;
+                _hasRecentDeletions |= change.Value is null;
             }
         }
     }
 
+    private void ClearRecent()
+    {
+        _recent = new();
+        _recentBytes = 0;
+        _hasRecentDeletions = false;
+        _frozen = null;
+        _reads = null;
+    }
+
     private void WriteAdded()
     {
-        if (_added is { } added)
+        if (_added is not { } added)
+        {
+            return;
+        }
+
+        _reads = null;
+        if (_table!.TryWrite(writer => added.CopyTo(writer.Put)))
         {
             _added = null;
-            _reads = null;
-            _table!.Write(writer => added.Drain(writer.Put));
+            added.Release();
+        }
+        else
+        {
+            AllChanges();
+        }
+    }
+
+    private void WriteIfFull()
+    {
+        if (_table is null || _recentBytes < _table.BatchBytes)
+        {
+            return;
+        }
+
+        WriteBatch();
+
+        // A table that would block asks for far larger batches. Only a restore or a single huge step fills one, and must wait to bound its memory.
+        if (_recent.Count > 0 && _recentBytes >= _table.BatchBytes)
+        {
+            _table.Write(CopyRecentTo);
+            ClearRecent();
         }
     }
 
     /// <summary>Moves the added keys among the recent changes, for a reader that needs all of them in one tree.</summary>
     private CowTree<byte[]?> AllChanges()
     {
-        _added?.Drain((key, value) =>
+        _added?.CopyTo((key, value) =>
         {
             if (!_recent.TryGet(key, out _))
             {
@@ -311,6 +360,7 @@ public sealed class StateStore : IRevised
                 _recentBytes += key.Length + value.Length + ChangeOverheadBytes;
             }
         });
+        _added?.Release();
         _added = null;
         return _recent;
     }
@@ -319,9 +369,6 @@ public sealed class StateStore : IRevised
     {
         Revision++;
         _recentBytes += bytes;
-        if (_recentBytes >= _table?.BatchBytes)
-        {
-            WriteBatch();
-        }
+        WriteIfFull();
     }
 }

@@ -66,8 +66,8 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
         _ => from.ToArray(),
     };
 
-    /// <summary>Passes on all entries in the order of their keys. This object is unusable afterwards.</summary>
-    public void Drain(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> put)
+    /// <summary>Passes on all entries in the order of their keys. None may be added or looked up afterwards.</summary>
+    public void CopyTo(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> put)
     {
         foreach (Kind kind in _kinds.OfType<Kind>())
         {
@@ -84,7 +84,11 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
                 put(KeyOf(entry), ValueOf(entry));
             }
         }
+    }
 
+    /// <summary>This object is unusable afterwards.</summary>
+    public void Release()
+    {
         _rented.ForEach(chunk => ArrayPool<byte>.Shared.Return(chunk));
         _rented.Clear();
         _chunks.Clear();

@@ -43,8 +43,16 @@ public interface IEmbeddedDatabase : IDisposable
     /// <inheritdoc cref="IStoreView.Scan"/>
     bool Scan(IDisposable? pin, byte table, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page);
 
-    /// <inheritdoc cref="IStoreTable.Write"/>
+    /// <summary>Blocks while the database stalls its writers.</summary>
+    /// <param name="write">Makes the changes, fastest in the order of their keys. They are not atomic: after a failure the table is unusable.</param>
     void Write(byte table, Action<IStoreWriter> write);
+
+    /// <summary>As <see cref="Write"/>, but returns false instead of waiting out a stall. It may then have made some of the changes.</summary>
+    bool TryWrite(byte table, Action<IStoreWriter> write)
+    {
+        Write(table, write);
+        return true;
+    }
 
     /// <summary>Makes a new folder of fsynced files that opens as a database with the present contents.</summary>
     void Checkpoint(string folder);

@@ -35,6 +35,13 @@ internal interface IStoreTable : IStoreView
 
     /// <param name="write">Makes the changes, fastest in the order of their keys. They are not atomic: after a failure the table is unusable.</param>
     void Write(Action<IStoreWriter> write);
+
+    /// <summary>Returns false if <see cref="Write"/> would block. It may have made some of the changes, so the store must keep them all.</summary>
+    bool TryWrite(Action<IStoreWriter> write)
+    {
+        Write(write);
+        return true;
+    }
 }
 
 /// <summary>Valid during one <see cref="IStoreTable.Write"/>. It copies what it is given.</summary>

@@ -20,6 +20,9 @@ internal sealed class StateDatabase : IDisposable
     // More than a file takes for an entry besides its key and value.
     private const int EntryOverheadBytes = 32;
 
+    // How far one run of entries may take the changes beyond the size at which the replica stops applying.
+    private const long MaxRunBytes = 32 * 1024 * 1024;
+
     private readonly NodeStore _node;
     private readonly GroupId _group;
     private readonly string _folder;
@@ -29,7 +32,11 @@ internal sealed class StateDatabase : IDisposable
 
     // The immutable files of the last checkpoint, which the next one need not read.
     private volatile Dictionary<string, CheckpointFile> _measured;
-    private PendingCheckpoint? _pending;
+    private volatile PendingCheckpoint? _checkpoint;
+    private DeferredWork? _deferred;
+
+    // The database has refused a write, and nobody has been asked yet to wait for it.
+    private bool _isStalled;
     private volatile InvariantViolationException? _fault;
 
     public StateDatabase(NodeStore node, GroupId group, Checkpoint? source)
@@ -79,7 +86,11 @@ internal sealed class StateDatabase : IDisposable
 
     private IEmbeddedDatabase Sound => _fault is { } fault ? throw fault : _database;
 
-    /// <summary>Passes the changes that wait in memory to the database.</summary>
+    private bool HoldsWrites => _isStalled || _deferred is { IsPending: true };
+
+    private long MaxWaitingBytes => _node.LogBytesPerSnapshot / 2;
+
+    /// <summary>Passes the changes that wait in memory to the database, unless that would block.</summary>
     public void WriteChanges() => Array.ForEach(_tables, table => table.WriteBatch());
 
     /// <summary>Drops deleted and replaced values from the files, except those that a fork still reads. Earlier checkpoints keep their files.</summary>
@@ -91,24 +102,27 @@ internal sealed class StateDatabase : IDisposable
     /// <summary>Fixes the contents of the next checkpoint. Later changes wait in memory until its files exist.</summary>
     public PendingCheckpoint BeginCheckpoint()
     {
-        _pending?.CreateFiles();
         WriteChanges();
+        DeferChanges();
         string folder = $"{_folder}-{_node.Ports.NewId():N}";
-        return _pending = new PendingCheckpoint(this, folder, [.. _tables.Select(table => new TableSize(table.Count, table.SizeBytes))]);
+        return _checkpoint = new PendingCheckpoint(this, folder, [.. _tables.Select(table => new TableSize(table.Count, table.SizeBytes))]);
     }
 
-    /// <summary>
-    /// If many changes wait for a checkpoint, has its files created at once, off the loop. More changes would make the loop itself wait for that.
-    /// </summary>
+    /// <summary>Waits off the loop if the database has stalled, or if many changes wait for a checkpoint.</summary>
     /// <returns>False if changes may go on. Otherwise <paramref name="then"/> runs when they may.</returns>
-    public bool TryHurryCheckpoint(IEventLoop loop, ILoopWork then)
+    public bool TryAwaitWrites(IEventLoop loop, ILoopWork then)
     {
-        if (_pending is not { HoldsWrites: true } pending || Machine.WaitingBytes < _node.LogBytesPerSnapshot / 2)
+        if (!_isStalled && (!HoldsWrites || _tables.Sum(static table => table.WaitingBytes) < MaxWaitingBytes))
         {
             return false;
         }
 
-        _node.Ports.Prefetchers.Start(new BlockingJob(pending.CreateFiles, _ => then.RunOnLoop()), loop);
+        if (_isStalled)
+        {
+            DeferChanges();
+        }
+
+        AwaitOffLoop(_deferred!, loop, then);
         return true;
     }
 
@@ -120,10 +134,37 @@ internal sealed class StateDatabase : IDisposable
         lock (_closing)
         {
             _database.Dispose();
+            _checkpoint?.DisposeUnlessTaken();
             Files.TryDeleteFolder(_folder);
         }
 
         _node.OnClosed(this);
+    }
+
+    /// <summary>A failure shows at the next use of the database.</summary>
+    private void AwaitOffLoop(DeferredWork work, IEventLoop loop, ILoopWork then) =>
+        _node.Ports.Writers.Start(new BlockingJob(() => _node.Stalls.Run(work.Finish), _ => then.RunOnLoop()), loop);
+
+    private DeferredWork Defer(Action work) => _deferred = new DeferredWork(_deferred, work);
+
+    private void DeferChanges()
+    {
+        _isStalled = false;
+        foreach ((int number, StateStore table) in _tables.Index())
+        {
+            if (table.FreezeChanges() is { } changes)
+            {
+                Defer(() => WriteBlocking(() => changes.WriteTo(Sound, (byte)number)));
+            }
+        }
+    }
+
+    private void WriteBlocking(Action write)
+    {
+        if (StoreFiles.Attempt(() => _node.Stalls.Run(write)) is { } failure)
+        {
+            throw Fail(failure);
+        }
     }
 
     private Dictionary<string, CheckpointFile> ImmutableFilesOf(ImmutableArray<CheckpointFile> files) =>
@@ -165,55 +206,61 @@ internal sealed class StateDatabase : IDisposable
     }
 
     /// <summary>A checkpoint whose contents are fixed.</summary>
-    internal sealed class PendingCheckpoint(StateDatabase owner, string folder, ImmutableArray<TableSize> tables) : IDisposable
+    internal sealed class PendingCheckpoint : IDisposable
     {
-        private readonly Lock _gate = new();
-        private volatile bool _holdsWrites = true;
+        private readonly StateDatabase _owner;
+        private readonly string _folder;
+        private readonly ImmutableArray<TableSize> _tables;
+        private readonly DeferredWork _creation;
         private string? _failure;
+        private bool _isTaken;
 
-        public bool HoldsWrites => _holdsWrites;
-
-        /// <summary>The worker usually does this. If too many changes wait for it, the replica does.</summary>
-        public void CreateFiles()
+        public PendingCheckpoint(StateDatabase owner, string folder, ImmutableArray<TableSize> tables)
         {
-            lock (_gate)
-            {
-                if (_holdsWrites)
-                {
-                    _failure = StoreFiles.Attempt(() => owner.Sound.Checkpoint(folder));
-                    _holdsWrites = false;
-                }
-            }
+            _owner = owner;
+            _folder = folder;
+            _tables = tables;
+            _creation = owner.Defer(() => _failure = StoreFiles.Attempt(() => owner.Sound.Checkpoint(folder)));
         }
+
+        /// <summary>Does the part of <see cref="Complete"/> that a stall of the database holds up, on a thread that no other replica needs.</summary>
+        public void CreateFiles(IEventLoop loop, Action then) =>
+            _owner._node.Ports.Writers.Start(new BlockingJob(_creation.Finish, _ => then()), loop);
 
         /// <param name="writeState">Writes what is not in the database.</param>
         public Checkpoint Complete(Action<Stream> writeState)
         {
-            CreateFiles();
+            ObjectDisposedException.ThrowIf(Interlocked.Exchange(ref _isTaken, true), this);
+            _creation.Finish();
             if (_failure is not null)
             {
                 throw new IOException(_failure);
             }
 
-            owner.Files.WriteDurably(Path.Combine(folder, Checkpoint.StateFile), writeState);
-            return new Checkpoint(folder, new CheckpointManifest(owner._node.Ports.NewId(), tables, owner.Measure(folder)));
+            _owner.Files.WriteDurably(Path.Combine(_folder, Checkpoint.StateFile), writeState);
+            return new Checkpoint(_folder, new CheckpointManifest(_owner._node.Ports.NewId(), _tables, _owner.Measure(_folder)));
+        }
+
+        /// <summary>The loop of a stopped replica may never pass the checkpoint on to the worker.</summary>
+        public void DisposeUnlessTaken()
+        {
+            if (!Interlocked.Exchange(ref _isTaken, true))
+            {
+                Dispose();
+            }
         }
 
         /// <summary>Deletes the files, unless a snapshot has taken them.</summary>
         public void Dispose()
         {
-            lock (_gate)
-            {
-                _holdsWrites = false;
-            }
-
-            owner.Files.TryDeleteFolder(folder);
+            _creation.Cancel();
+            _owner.Files.TryDeleteFolder(_folder);
         }
     }
 
     private sealed class Table(StateDatabase owner, byte number, IDisposable? pin) : IStoreTable
     {
-        public long BatchBytes => owner._pending is { HoldsWrites: true } ? owner._node.LogBytesPerSnapshot * 2 : owner._node.Ports.BatchBytes;
+        public long BatchBytes => owner.HoldsWrites ? owner.MaxWaitingBytes + MaxRunBytes : owner._node.Ports.BatchBytes;
 
         public byte[]? Get(ReadOnlySpan<byte> key)
         {
@@ -263,11 +310,21 @@ internal sealed class StateDatabase : IDisposable
 
         public void Write(Action<IStoreWriter> write)
         {
-            owner._pending?.CreateFiles();
-            if (StoreFiles.Attempt(() => owner.Sound.Write(number, write)) is { } failure)
+            owner._deferred?.Finish();
+            owner.WriteBlocking(() => owner.Sound.Write(number, write));
+            owner._isStalled = false;
+        }
+
+        public bool TryWrite(Action<IStoreWriter> write)
+        {
+            IEmbeddedDatabase database = owner.Sound;
+            if (owner.HoldsWrites)
             {
-                throw owner.Fail(failure);
+                return false;
             }
+
+            string? failure = StoreFiles.Attempt(() => owner._isStalled = !database.TryWrite(number, write));
+            return failure is null ? !owner._isStalled : throw owner.Fail(failure);
         }
     }
 }

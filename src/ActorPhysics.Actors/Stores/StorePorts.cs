@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Prefetching;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Wire.Commands;
 
 namespace ActorPhysics.Actors.Stores;
@@ -7,6 +8,8 @@ namespace ActorPhysics.Actors.Stores;
 /// <summary>What a <see cref="NodeStore"/> needs of its machine. The simulator replaces all of it.</summary>
 internal sealed record StorePorts
 {
+    private static readonly WorkThreads WriterThreads = new("store writes", maxThreads: 64);
+
     public static StorePorts Local { get; } = new();
 
     public StoreFiles Files { get; init; } = LocalStoreFiles.Instance;
@@ -17,8 +20,7 @@ internal sealed record StorePorts
     public Func<Guid> NewId { get; init; } = Guid.NewGuid;
 
     /// <summary>Disposes without blocking the caller.</summary>
-    public Action<IDisposable> DisposeLater { get; init; } =
-        static closed => ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), closed, preferLocal: false);
+    public Action<IDisposable> DisposeLater { get; init; } = static closed => WriterThreads.Run(closed.Dispose);
 
     /// <summary>Runs work that can take minutes, once a task has ended.</summary>
     public Func<Task, Action, Task> RunAfter { get; init; } =
@@ -32,6 +34,9 @@ internal sealed record StorePorts
     public Func<bool> IsDiskSlow { get; init; } = static () => DiskWaits.OfProcess.AreLong;
 
     public IBackgroundWorker Prefetchers { get; init; } = PrefetchThreads.Shared;
+
+    /// <summary>Waits out the stalls of databases and makes their checkpoints, side by side.</summary>
+    public IBackgroundWorker Writers { get; init; } = WriterThreads;
 
     /// <summary>Hears of each command and query how many rows it has read and written. Null unless somebody holds them to a budget.</summary>
     public Action<CommandKind?, long>? StepEnded { get; init; }

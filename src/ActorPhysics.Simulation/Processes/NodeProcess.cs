@@ -73,6 +73,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
                 Waits = null,
                 IsDiskSlow = () => node.Condition.Slowness > 1 || node.Condition.Reads.Hangs,
                 Prefetchers = new SimulatedWorker(this, isSerial: false) { Gate = node.Condition.Reads },
+                Writers = pool,
             },
             Effects = (this, [EmittingMachine.Destination]),
         };

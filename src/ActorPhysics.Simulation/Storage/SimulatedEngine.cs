@@ -70,12 +70,14 @@ internal sealed class SimulatedEngine(SimulatedFiles files) : IStoreEngine
         // Small, so that short runs merge files and scan in pages.
         private const int MaxTableFiles = 3;
         private const int MaxPageRows = 5;
+        private const int WritesPerStall = 7;
 
         private readonly SimulatedFiles _files;
         private readonly string _folder;
         private readonly List<int> _tableFiles = [];
         private readonly List<Row> _unwritten = [];
         private ImmutableSortedSet<Row> _rows = [];
+        private int _writes;
         private bool _isRewriteDue;
         private bool _isDisposed;
 
@@ -106,6 +108,17 @@ internal sealed class SimulatedEngine(SimulatedFiles files) : IStoreEngine
         }
 
         public void Write(byte table, Action<IStoreWriter> write) => write(new TableWriter(this, table));
+
+        public bool TryWrite(byte table, Action<IStoreWriter> write)
+        {
+            if (++_writes % WritesPerStall == 0)
+            {
+                return false;
+            }
+
+            Write(table, write);
+            return true;
+        }
 
         public void Change(Row row)
         {

@@ -20,7 +20,7 @@ public sealed class AddedEntriesTests
         Array.ForEach(keys, key => added.Add(Convert.FromHexString(key), Convert.FromHexString($"AA{key}")));
 
         List<(string, string)> drained = [];
-        added.Drain((key, value) => drained.Add((Convert.ToHexString(key), Convert.ToHexString(value))));
+        added.CopyTo((key, value) => drained.Add((Convert.ToHexString(key), Convert.ToHexString(value))));
 
         Assert.Equal(keys.Order(StringComparer.Ordinal).Select(key => (key, $"AA{key}")), drained);
     }

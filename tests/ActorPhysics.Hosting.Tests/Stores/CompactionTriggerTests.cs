@@ -35,6 +35,28 @@ public sealed class CompactionTriggerTests : IDisposable
         Assert.Equal(Flushes, Directory.GetFiles(PathOf($"{Flushes}"), "*.sst").Length);
     }
 
+    [Fact]
+    public void Many_small_checkpoints_do_not_rewrite_the_rest_of_the_state()
+    {
+        using var replica = new DiskReplica();
+        replica.Fill(keys: 1000, seed: 0);
+        replica.Save(index: 1);
+        string[] large = [.. replica.Database.TableFiles];
+
+        for (int index = 2; index <= 2 * Flushes; index++)
+        {
+            replica.Fill(keys: 3, seed: index);
+            replica.Save((ulong)index);
+            Assert.InRange(replica.Database.TableFiles.Count, 2, Flushes);
+        }
+
+        Assert.NotEmpty(large.Intersect(replica.Database.TableFiles, StringComparer.Ordinal));
+        Assert.True(replica.Store.TryGet(BitConverter.GetBytes(0), out ReadOnlyMemory<byte> value));
+        byte[] last = new byte[value.Length];
+        new Random(2 * Flushes).NextBytes(last);
+        Assert.Equal(last, value.ToArray());
+    }
+
     public void Dispose() => _folder.Delete(recursive: true);
 
     private string PathOf(string name) => Path.Combine(_folder.FullName, name);

@@ -1,0 +1,92 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Testing;
+
+namespace ActorPhysics.Hosting.Tests.Stores;
+
+public sealed class WriteStallTests : IDisposable
+{
+    private const int Keys = 3000;
+
+    private readonly DiskReplica _replica = new();
+    private readonly StateStore _model = new();
+
+    public void Dispose() => _replica.Dispose();
+
+    [Fact]
+    public async Task Changes_and_a_capture_do_not_wait_for_a_stalled_database_and_the_checkpoint_is_exact()
+    {
+        ReplicatedStateCapture capture;
+        StateStore captured;
+        using (new WriteStall(_replica.Database))
+        {
+            await WithoutBlocking(() => Change(seed: 1));
+            Assert.InRange(_replica.Store.WaitingBytes, 2 * _replica.Node.Ports.BatchBytes, long.MaxValue);
+            capture = await WithoutBlocking(() => _replica.State.CaptureSnapshot(default));
+            captured = _model.Fork();
+            Assert.Equal(await WithoutBlocking(() => Change(seed: 2)), _replica.Store.Count);
+        }
+
+        using (capture)
+        {
+            using ISnapshotWriter writer = _replica.Snapshots.Create(DiskReplica.NameOf(1), default);
+            capture.SaveTo(writer);
+            writer.Complete();
+        }
+
+        _replica.Database.WriteChanges();
+        AssertHolds(_model);
+        _replica.Restore(1);
+        AssertHolds(captured);
+    }
+
+    [Fact]
+    public async Task One_step_that_changes_more_than_may_wait_in_memory_waits_for_the_database()
+    {
+        const int Mebibyte = 1024 * 1024;
+        const int Values = 36;
+        Task step;
+        using (new WriteStall(_replica.Database))
+        {
+            await WithoutBlocking(() => Change(seed: 1));
+            step = Task.Run(() => Enumerable.Range(0, Values).ToList().ForEach(key => _replica.Store.Put([(byte)key], new byte[Mebibyte])));
+            await Eventually.HoldsAsync(() => Task.FromResult(step.IsCompleted || _replica.Node.Stalls.WaitingSince is not null));
+            Assert.InRange(_replica.Store.WaitingBytes, 1, Values * Mebibyte);
+        }
+
+        await step;
+        Assert.Null(_replica.Node.Stalls.WaitingSince);
+        Assert.Equal(_model.Count + Values, _replica.Store.Count);
+    }
+
+    private static Task<T> WithoutBlocking<T>(Func<T> work) => Task.Run(work).WaitAsync(Eventually.Patience / 4);
+
+    private static byte[] BytesOf(StateStore store)
+    {
+        using var bytes = new MemoryStream();
+        using IStateCapture capture = store.Capture();
+        capture.WriteTo(bytes);
+        return bytes.ToArray();
+    }
+
+    private void AssertHolds(StateStore expected) => Assert.True(BytesOf(expected).AsSpan().SequenceEqual(BytesOf(_replica.Store)));
+
+    /// <returns>How many keys there should be.</returns>
+    private long Change(int seed)
+    {
+        byte[] value = new byte[1024];
+        foreach (StateStore store in (StateStore[])[_model, _replica.Store])
+        {
+            var random = new Random(seed);
+            for (long step = 0; step < Keys; step++)
+            {
+                random.NextBytes(value);
+                store.Add(BitConverter.GetBytes((seed * Keys) + step), value.AsSpan(0, 500));
+                store.Put(BitConverter.GetBytes(random.Next(Keys)), value);
+                store.Delete(BitConverter.GetBytes(random.Next(4 * Keys)));
+            }
+        }
+
+        return _model.Count;
+    }
+}
