@@ -63,6 +63,10 @@ public sealed record SnapshotSettings
     [Within("1", "9223372036854775807")]
     public required long? EveryEntries { get; init; }
 
+    /// <summary>A state on disk also gets a snapshot when applying its log has taken this long since the last one. Null: no such limit.</summary>
+    [Within("1 ms", "1 h")]
+    public TimeSpan? EveryApplyTime { get; init; } = TimeSpan.FromMilliseconds(400);
+
     /// <summary>How many snapshots of a replica stay on disk; two at least, because the log is trimmed to the one before the newest.</summary>
     [Within("2", "100")]
     public required int Keep { get; init; }
