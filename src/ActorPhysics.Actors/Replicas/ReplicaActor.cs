@@ -357,7 +357,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 _doorOpen = false;
                 break;
             case ApplyMail:
+                MonotonicTime began = _clock.Now;
                 _applying.OnTurn();
+                _compactor?.Checkpoints?.OnApplied(_clock.Now.Since(began));
                 break;
             case JournalMail journal:
                 _log.OnNews(journal, _engine);
@@ -389,8 +391,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             case ReplacementMail hosted:
                 _engine.OnReplacementHosted(new ReplacementHosted(Loop.Now, hosted.Lost, hosted.Replacement));
                 break;
-            case SnapshotMail { Input: SnapshotCaptured captured } when ArchiveHold is not null:
-                _engine.Step(ArchiveHold.AddTo(captured));
+            case SnapshotMail { Input: SnapshotCaptured captured }:
+                SnapshotCaptured held = ArchiveHold?.AddTo(captured) ?? captured;
+                _engine.Step(_compactor?.Checkpoints?.AddHoldTo(held) ?? held);
                 break;
             case FoundingAllowedMail:
                 _engine.Step(new FoundingAllowed(Loop.Now));

@@ -34,6 +34,9 @@ public sealed record ReplicaSettings(
     /// <summary>Null: the whole log stays in memory.</summary>
     internal LogCache? LogCache { get; init; }
 
+    /// <summary>A state on disk gets a checkpoint when applying has taken this long since the last one; null for no such limit.</summary>
+    internal TimeSpan? SnapshotEveryApplyTime { get; init; }
+
     /// <summary>The size up to which the log keeps entries that the archive lacks; 0 without an archive.</summary>
     internal long MaxHeldLogBytes { get; init; }
 }

@@ -52,6 +52,7 @@ public static class GroupPlan
         {
             UnrecordedSessions = options.UnrecordedSessions,
             ResultCheck = ResultCheckOf(options, definition),
+            SnapshotEveryApplyTime = options.Snapshots.EveryApplyTime,
             MaxHeldLogBytes = options.Archive.IsOn ? options.Archive.MaxHeldLogBytes : 0,
         };
     }

@@ -1,5 +1,4 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -19,9 +18,6 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
     // What the store rewrites when it merges its first two levels.
     private const long CompactionBytes = 768 * 1024 * 1024;
 
-    // About what the objects of a log entry take.
-    private const int EntryOverheadBytes = 128;
-
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PauseWhenTight = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MinMeasurePause = TimeSpan.FromSeconds(20);
@@ -35,14 +31,14 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
     private long _reservedBytes;
     private long _logFloorBytes;
     private long _gainBytes;
-    private LogIndex _countedThrough = engine.Boundaries.SnapshotThrough;
-    private long _countedBytes;
-    private KeyRange? _owned = engine.State.Ownership?.Owned;
     private int _owedSnapshots;
     private int _owedEntries;
     private MonotonicTime _steppedAt;
     private MonotonicTime _measuredAt;
     private TimeSpan _measurePause = MinMeasurePause;
+
+    /// <summary>Null for a state in memory.</summary>
+    public CheckpointSchedule? Checkpoints { get; } = settings.Machine.Disk is { } disk ? new(engine, disk, settings) : null;
 
     private bool IsOnDisk => settings.Machine.Disk is not null;
 
@@ -63,7 +59,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
         bool isTight = capacity.Reading.IsTight;
         ReserveDisk(size, now);
         Plan(size, isTight, now);
-        BoundLog(now);
+        Checkpoints?.Review(now);
         Reclaim(now);
         if (_owedEntries > 0 || (_owedSnapshots > 0 && HasNewEntries))
         {
@@ -82,30 +78,6 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
     }
 
     public void Stop() => Reserve(0);
-
-    /// <summary>The log is kept in memory. A checkpoint is cheap whatever the state's size, so one is due when the log has used its share of the store's memory.</summary>
-    private void BoundLog(MonotonicTime now)
-    {
-        if (settings.Machine.Disk is not { } disk)
-        {
-            return;
-        }
-
-        for (_countedThrough = LogIndex.Max(_countedThrough, engine.Boundaries.SnapshotThrough); _countedThrough < engine.Boundaries.Applied;)
-        {
-            _countedThrough = _countedThrough.Next;
-            _countedBytes += engine.Log.SizeAt(_countedThrough) + EntryOverheadBytes;
-        }
-
-        // One small entry moves a whole range, and a restart should not do that again.
-        KeyRange? owned = engine.State.Ownership?.Owned;
-        bool isDue = owned != _owned || _countedBytes >= Math.Min(disk.LogBytesPerSnapshot, settings.Options.SnapshotEveryBytes);
-        if (isDue && HasNewEntries && !engine.Stepper.IsCapturing)
-        {
-            (_countedBytes, _owned) = (0, owned);
-            engine.Step(new SnapshotRequested(now, isUrgent: true));
-        }
-    }
 
     private void Plan(long size, bool isTight, MonotonicTime now)
     {

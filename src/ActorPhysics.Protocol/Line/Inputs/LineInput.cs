@@ -186,7 +186,7 @@ public sealed class SnapshotCaptured(MonotonicTime now, VerifiedStateSnapshot pr
     public VerifiedStateSnapshot Proof { get; } = proof;
     public SnapshotDescription Snapshot { get; } = snapshot;
 
-    /// <summary>The log after this index is not to be trimmed yet, because an archive lacks it; null if nothing waits.</summary>
+    /// <summary>The log after this index is not to be trimmed yet, because an archive or a peer may lack it; null if nothing waits.</summary>
     internal LogIndex? KeepsLogAfter { get; init; }
 }
 
