@@ -149,6 +149,7 @@
     - href: design/stored-form.md
     - href: design/streams.md
     - href: design/tenants.md
+    - href: design/thread-pool.md
     - href: design/time.md
     - href: design/transactions.md
     - href: design/wire-and-client.md
