@@ -74,6 +74,9 @@ internal sealed record NodePorts(
     /// <summary>Null if a database holds the journal, and decides when deleted rows leave its files.</summary>
     public Func<IJournalScrub>? ScrubJournal { get; init; }
 
+    /// <summary>Deletes the files that a repair has set aside, at the given age. Returns as <see cref="IJournalScrub.Advance"/>.</summary>
+    public Func<TimeSpan, string?>? ScrubDamagedFiles { get; init; }
+
     /// <summary>The default of <c>store.dir</c>; null if the node has no local files.</summary>
     public string? StoreFolder { get; init; }
 
