@@ -76,7 +76,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
         if (Settings.Journal == Wal.WalSettings.Plugin)
         {
-            Settings = Settings with { Wal = Wal.WalStore.Open(system, Settings) };
+            Settings = Settings with { Wal = Wal.WalStore.Open(system, Settings, setup.Time) };
         }
         else if (system.Settings.Setup.Get<Persistence.DatabaseSetup>() is { HasValue: true } databases)
         {

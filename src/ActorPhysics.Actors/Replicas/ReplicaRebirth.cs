@@ -75,11 +75,14 @@ public static class ReplicaRebirth
     }
 
     /// <summary>Appends records, and waits until they are durable.</summary>
-    internal static void Append(IJournal journal, JournalStreamId stream, JournalSequence first, params HistoryEvent[] records)
+    internal static void Append(IJournal journal, JournalStreamId stream, JournalSequence first, params HistoryEvent[] records) =>
+        AppendRecords(journal, stream, first, [.. records.Select(record => new JournalRecord(HistoryEventCodec.Encode(record), record.IsGuarded))]);
+
+    /// <inheritdoc cref="Append"/>
+    internal static void AppendRecords(IJournal journal, JournalStreamId stream, JournalSequence first, JournalRecord[] records)
     {
         using var outcome = new AppendOutcome();
-        journal.Append(
-            stream, first, [.. records.Select(record => new JournalRecord(HistoryEventCodec.Encode(record), record.IsGuarded))], new PersistTicket(1), outcome);
+        journal.Append(stream, first, records, new PersistTicket(1), outcome);
         outcome.Wait();
     }
 

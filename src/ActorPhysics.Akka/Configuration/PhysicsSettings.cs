@@ -69,6 +69,8 @@ public sealed record PhysicsSettings
     /// <summary>The open write-ahead log, if that is the journal.</summary>
     internal WalStore? Wal { get; init; }
 
+    internal TimeSpan WalRepairTimeout { get; init; }
+
     /// <summary>The defaults of all settings, and the bindings of the serializer.</summary>
     public static Config Reference => ConfigurationFactory.FromResource("akka-reference.conf", typeof(PhysicsSettings).Assembly);
 
@@ -168,6 +170,7 @@ public sealed record PhysicsSettings
             Outbox = options.Effects.ToPolicy(),
             Journal = own.GetString("persistence.journal"),
             SnapshotStore = usesWal ? WalSettings.SnapshotPluginFor(own.GetString("persistence.snapshots")) : own.GetString("persistence.snapshots"),
+            WalRepairTimeout = Parse("wal.repair-timeout", key => own.GetTimeSpan(key, allowInfinite: false)),
             DeletesTrimmed = Parse("persistence.delete-trimmed", key => own.GetBoolean(key)),
         };
     }

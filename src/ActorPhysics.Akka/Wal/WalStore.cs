@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
@@ -8,11 +9,12 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Snapshots;
 using ActorPhysics.Hosting.Storage;
 using Akka.Actor;
+using Akka.Event;
 
 namespace ActorPhysics.Akka.Wal;
 
 /// <summary>A node's write-ahead log and snapshot files. The lock on their folder admits one system, so its replicas need no fencing checks.</summary>
-internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, WriteAheadJournal log) : IDisposable
+internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, WriteAheadJournal log, DamagedFiles damaged) : IDisposable
 {
     private const int EventOverheadBytes = 1024;
 
@@ -24,6 +26,7 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
     public string StoreFolder => Path.Combine(Folder, NodeStorage.StoreFolder);
     public ISnapshotStore Snapshots => snapshots;
     public WriteAheadJournal Log => log;
+    public DamagedFiles Damaged => damaged;
 
     /// <summary>How much a replica may put into one event.</summary>
     public int MaxEventBytes => log.MaxAppendBytes - EventOverheadBytes;
@@ -34,10 +37,11 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
     /// <summary>The store that the system's node has opened, if any.</summary>
     public static WalStore? Of(ActorSystem system) => BySystem.TryGetValue(system, out WalStore? store) ? store : null;
 
-    /// <exception cref="JournalUnfitException">The folder is in use, another node's, damaged or not writable.</exception>
-    public static WalStore Open(ActorSystem system, PhysicsSettings settings)
+    /// <summary>Opens the store, and repairs a damaged log first.</summary>
+    /// <exception cref="JournalUnfitException">The folder is in use, another node's, not writable, or damaged beyond repair.</exception>
+    public static WalStore Open(ExtendedActorSystem system, PhysicsSettings settings, TimeProvider time)
     {
-        (var disk, var logger) = (new PhysicalDisk(), new AkkaLogger(system.Log));
+        var disk = new PhysicalDisk();
         IDisposable? opened = null;
         try
         {
@@ -48,15 +52,7 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
                 throw new JournalUnfitException($"'{folder.Path}' is the data folder of a standalone node. Move its cluster to Akka.NET with backup and restore.");
             }
 
-            var store = new WalStore(
-                folder,
-                NodeStorage.NewSnapshots(disk, folder, logger),
-                WriteAheadJournal.Open(
-                    disk,
-                    folder.Subfolder(NodeStorage.EventFolder),
-                    NodeStorage.OptionsOf(settings.Options.Journal),
-                    logger,
-                    refuseLoss: loss => new JournalUnfitException(DescribeLoss(folder.Path, loss))));
+            WalStore store = OpenOrRepair(system, settings, folder, time);
             opened = store;
             BySystem.Add(system, store);
             opened = null;
@@ -66,13 +62,17 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
         {
             throw new JournalUnfitException(fault.Message);
         }
+        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault) || fault is JournalFaultException)
+        {
+            throw new JournalUnfitException($"The write-ahead log cannot be opened or repaired: {fault.Message}");
+        }
         finally
         {
             opened?.Dispose();
         }
     }
 
-    public string DescribeLoss(string detail) => DescribeLoss(Folder, detail);
+    public string DescribeLoss(string detail) => $"{DescribeLoss(Folder, detail)} Restart this node while the others run, and it repairs itself.";
 
     /// <inheritdoc cref="DataFolder.IsUnused"/>
     public void MarkUnused() => folder.IsUnused = true;
@@ -86,7 +86,41 @@ internal sealed class WalStore(DataFolder folder, FileSnapshotStore snapshots, W
         folder.Dispose();
     }
 
-    private static string DescribeLoss(string path, string detail) =>
-        $"The write-ahead log in '{path}' has lost events: {detail} While the other nodes run, move the folder away and start this node: "
-        + "it copies its data from them. Without other nodes, restore a backup.";
+    private static WalStore OpenOrRepair(ExtendedActorSystem system, PhysicsSettings settings, DataFolder folder, TimeProvider time)
+    {
+        string stores = settings.Options.Store.Dir ?? Path.Combine(folder.Path, NodeStorage.StoreFolder);
+        var damaged = new DamagedFiles(folder.Disk, folder.Path, Path.GetFullPath(MachineCatalog.OwnFolderIn(stores, settings.Options)), time);
+        damaged.Finish();
+        try
+        {
+            return OpenIntact(system, settings, folder, damaged);
+        }
+        catch (StorageException loss) when (loss.Kind is StorageFaultKind.Damaged or StorageFaultKind.Missing)
+        {
+            new WalRepair(system, settings, DescribeLoss(folder.Path, loss.Message)).Run(folder.Disk, damaged);
+            return OpenIntact(system, settings, folder, damaged);
+        }
+    }
+
+    private static WalStore OpenIntact(ActorSystem system, PhysicsSettings settings, DataFolder folder, DamagedFiles damaged)
+    {
+        IDisk disk = folder.Disk;
+        var logger = new AkkaLogger(system.Log);
+        FileSnapshotStore snapshots = NodeStorage.NewSnapshots(disk, folder, logger);
+        string events = folder.Subfolder(NodeStorage.EventFolder);
+        if (!disk.List(events).Any(name => SegmentNames.TryParse(name, out _)) && disk.List(folder.Subfolder(NodeStorage.SnapshotFolder)).Count > 0)
+        {
+            throw new StorageException(StorageFaultKind.Missing, "The node has snapshots, but no segment of its log.");
+        }
+
+        var log = WriteAheadJournal.Open(disk, events, NodeStorage.OptionsOf(settings.Options.Journal), logger, refusesLoss: true);
+        if (damaged.AreKept)
+        {
+            system.Log.Warning("The files of a damaged log are kept in {0}. The node does not need them", damaged.Folder);
+        }
+
+        return new WalStore(folder, snapshots, log, damaged);
+    }
+
+    private static string DescribeLoss(string path, string detail) => $"The write-ahead log in '{path}' has lost events: {detail}";
 }

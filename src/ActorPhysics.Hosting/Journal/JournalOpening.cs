@@ -57,7 +57,7 @@ internal sealed class JournalOpening
 
     /// <summary>Why acknowledged records are, or may be, lost; null if none are.</summary>
     public string? FindLoss() =>
-        Streams.Values.FirstOrDefault(stream => stream.IsLost)?.LostDetail ?? (MayMissStreams ? "Whole streams may be missing." : null);
+        Streams.Values.FirstOrDefault(stream => stream.IsLost)?.LostDetail ?? (MayMissStreams ? "Whole streams may be missing." : FindCut());
 
     public void Report(ILogger logger)
     {
@@ -163,6 +163,23 @@ internal sealed class JournalOpening
 
         stream.Next = stream.Last.Next;
         return stream;
+    }
+
+    /// <summary>A segment has its full length before its first write. So no crash leaves a short one without a blank page at its end.</summary>
+    private string? FindCut()
+    {
+        ulong tail = _scan.Tail?.Segment ?? 0;
+        foreach (FoundSegment found in _scan.Segments.Where(segment => segment.Number >= tail))
+        {
+            using IDiskFile file = _disk.Open(found.Path, DiskAccess.Read);
+            long least = found.Number == tail ? (long)_scan.History.SegmentPages * PageFormat.SizeBytes : WriteAheadJournalOptions.MinSegmentBytes;
+            if (file.LengthBytes < least && file.LengthBytes <= (long)found.UsedPages * PageFormat.SizeBytes)
+            {
+                return $"Segment {found.Number} was cut off after {file.LengthBytes} bytes.";
+            }
+        }
+
+        return null;
     }
 
     private ulong LastUsedSegment()

@@ -148,9 +148,8 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
 
     internal IJournalScrub BeginScrub() => new LogScrub(_shelf, _queue);
 
-    /// <param name="refuseLoss">For an owner that cannot go on after a loss. Its exception is thrown before anything is written.</param>
-    internal static WriteAheadJournal Open(
-        IDisk disk, string folder, WriteAheadJournalOptions options, ILogger logger, Func<string, Exception>? refuseLoss = null)
+    /// <param name="refusesLoss">Whether a loss throws <see cref="StorageFaultKind.Damaged"/>, before anything is written.</param>
+    internal static WriteAheadJournal Open(IDisk disk, string folder, WriteAheadJournalOptions options, ILogger logger, bool refusesLoss = false)
     {
         options.Validate();
         return InFolder(disk, folder, OpenLocked, keepLock: true);
@@ -158,9 +157,9 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
         WriteAheadJournal OpenLocked(IDisposable heldLock)
         {
             var opening = JournalOpening.Read(disk, folder);
-            if (refuseLoss is not null && opening.FindLoss() is { } loss)
+            if (refusesLoss && opening.FindLoss() is { } loss)
             {
-                throw refuseLoss(loss);
+                throw new StorageException(StorageFaultKind.Damaged, loss);
             }
 
             return Open(disk, folder, opening, options, logger, heldLock);

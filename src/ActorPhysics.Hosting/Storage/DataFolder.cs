@@ -16,8 +16,9 @@ namespace ActorPhysics.Hosting.Storage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DataFolder : IDisposable
 {
+    internal const string OwnerName = "folder.owner";
+
     private const string LockName = "folder.lock";
-    private const string OwnerName = "folder.owner";
     private const string ProcessName = "folder.process";
 
     private readonly IDisposable _lock;

@@ -13,10 +13,14 @@ internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry m
 {
     /// <summary>Null on a node that has no folder for it.</summary>
     public NodeStore? Store { get; } = (options.Store.Dir ?? defaultFolder) is { } folder
-        ? new NodeStore(Path.Combine(folder, $"{Uri.EscapeDataString(options.Cluster.Id)}-{options.Node.Id.Value}"), options.Store.MemoryBytes, ports)
+        ? new NodeStore(OwnFolderIn(folder, options), options.Store.MemoryBytes, ports)
         : null;
 
     public IReadOnlyCollection<string> Names => machines.Names;
+
+    /// <summary>Nodes may share <c>store.dir</c>.</summary>
+    public static string OwnFolderIn(string folder, NodeOptions options) =>
+        Path.Combine(folder, $"{Uri.EscapeDataString(options.Cluster.Id)}-{options.Node.Id.Value}");
 
     /// <summary>As <see cref="StateMachineRegistry.Find"/>, for the text of a <see cref="MachineName"/>.</summary>
     public StateMachineDefinition? Find(string machine, KeysAtBirth? keys, out string? complaint)

@@ -29,8 +29,11 @@ internal sealed class ScrubRound(NodeCore node, Dictionary<GroupId, object?> cle
     public static bool HoldsEntities(GroupOrigin group) => MachineName.Parse(group.Machine).Name == EntityRequests.Name;
 
     /// <summary>Returns whether the round has ended.</summary>
-    public bool Advance()
+    /// <param name="keepsDamagedFor">How long the operator may have the files that a repair has set aside.</param>
+    public bool Advance(TimeSpan keepsDamagedFor)
     {
+        // First, so that a replica that is stuck does not keep those files.
+        string? damagedFiles = node.Ports.ScrubDamagedFiles?.Invoke(keepsDamagedFor);
         if (!_isAtJournal)
         {
             Obstacles = [.. AdvanceReplicas()];
@@ -44,7 +47,7 @@ internal sealed class ScrubRound(NodeCore node, Dictionary<GroupId, object?> cle
             _journal = node.Ports.ScrubJournal?.Invoke();
         }
 
-        string? obstacle = _journal?.Advance();
+        string? obstacle = _journal?.Advance() ?? damagedFiles;
         if (!HasLeftReplicas)
         {
             Obstacles = obstacle is null ? [] : [obstacle];

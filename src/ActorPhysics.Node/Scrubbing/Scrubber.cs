@@ -56,6 +56,11 @@ internal sealed class Scrubber(NodeCore node) : ITimerTarget
 
     private TimeSpan Delay => WarmUp < Interval / 2 ? WarmUp : Interval / 2;
 
+    // Damaged files can hold what was erased two intervals before the repair, which leaves less than one.
+    private TimeSpan KeepsDamagedFor => Deadline / 4;
+
+    private bool HasOpenOrder => _orders is [.., var last] && (_lastWhole is not { } whole || whole.Began <= last.At);
+
     public static void Answer(NodeCore node, AdminRequests.PendingReply reply, in ClientRequest request)
     {
         if (GeneratedMessages.TryParse(ScrubRequest.Parser, request.Operation, out ScrubRequest? asked))
@@ -104,7 +109,7 @@ internal sealed class Scrubber(NodeCore node) : ITimerTarget
     /// <summary>Returns the pause until the next look. It grows while nothing changes, since each look may add an entry or a snapshot.</summary>
     private TimeSpan Advance(ScrubRound round)
     {
-        if (round.Advance())
+        if (round.Advance(HasOpenOrder ? TimeSpan.Zero : KeepsDamagedFor))
         {
             _round = null;
             _lastWhole = round.HasLeftReplicas ? _lastWhole : (round.Began, round.BeganAt);

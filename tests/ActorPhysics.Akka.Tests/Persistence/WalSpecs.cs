@@ -64,6 +64,7 @@ public sealed class WalSpecs
 
     [Theory]
     [InlineData("wal.segment-bytes = 1 MiB")]
+    [InlineData("wal.repair-timeout = soon")]
     [InlineData("wal.disk-reserve-bytes = much")]
     [InlineData("persistence.snapshots = mine")]
     public void A_setting_that_cannot_work_is_named(string setting) => Assert.Contains(
