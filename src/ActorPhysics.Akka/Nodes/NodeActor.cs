@@ -326,6 +326,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
             StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,
             ScrubJournal = _settings.Wal is { } wal ? wal.Log.BeginScrub : null,
+            ScrubDamagedFiles = _settings.Wal?.Damaged is { } damaged ? damaged.Scrub : null,
             ClusterSplit = _findings.ClusterSplit,
             HostProblem = _findings.Problem,
             OnFailure = _setup.OnFailure,
