@@ -66,6 +66,7 @@
     - href: operations/archive-upkeep.md
     - href: operations/backup-encryption.md
     - href: operations/repair.md
+    - href: operations/damaged-log.md
     - href: operations/scrub.md
     - href: operations/consumers.md
     - href: operations/upgrades.md
@@ -87,6 +88,7 @@
 - { name: Limits, href: limits.md }
 - { name: Stored formats, href: formats.md }
 - { name: Measurements, href: performance/README.md }
+- { name: Measurements under trouble, href: performance/trouble.md }
 - { name: Glossary, href: GLOSSARY.md }
 - name: Look inside
 - { name: Contributing, href: ../CONTRIBUTING.md }
@@ -117,6 +119,7 @@
     - href: design/erasure.md
     - href: design/events.md
     - href: design/repair.md
+    - href: design/damaged-log.md
     - href: design/exploration.md
     - href: design/handlers.md
     - href: design/group-loops.md
