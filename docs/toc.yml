@@ -56,6 +56,7 @@
     - href: operations/monitoring.md
     - href: operations/dashboard.md
     - href: operations/processes.md
+    - href: operations/crashes.md
     - href: operations/diagnosis.md
     - href: operations/clocks.md
     - href: operations/partial-failures.md
@@ -112,6 +113,7 @@
     - href: design/causal.md
     - href: design/checking.md
     - href: design/copying.md
+    - href: design/crashes.md
     - href: design/deployments.md
     - href: design/disk-storage.md
     - href: design/entities.md

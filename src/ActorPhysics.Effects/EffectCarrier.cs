@@ -42,7 +42,8 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
     {
         try
         {
-            DeliveryResult result = await DeliverAsync(deliverer, delivery, token).ConfigureAwait(false);
+            Task<DeliveryResult> StartAsync() => DeliverAsync(deliverer, delivery, token);
+            DeliveryResult result = await (delivery.Guard?.Invoke(StartAsync) ?? StartAsync()).ConfigureAwait(false);
             result = result with { Reason = result.Reason ?? "" };
             run.Ended.SetResult(result);
             return result;

@@ -100,7 +100,7 @@ public static partial class EntityHttpExtensions
         EntityException { Failure: EntityFailure.Cliff } => (StatusCodes.Status410Gone, failure.Message),
         EntityException { Failure: EntityFailure.TooLarge } => (StatusCodes.Status413PayloadTooLarge, failure.Message),
         EntityException { Failure: EntityFailure.KeyReused } => (StatusCodes.Status422UnprocessableEntity, failure.Message),
-        EntityException { Failure: EntityFailure.HandlerFailed or EntityFailure.NotStorable } =>
+        EntityException { Failure: EntityFailure.HandlerFailed or EntityFailure.NotStorable or EntityFailure.SetAside } =>
             (StatusCodes.Status500InternalServerError, "The request failed" + (mayHaveTakenEffect ? " midway." : ", and changed nothing.")),
         _ when mayHaveTakenEffect =>
             (StatusCodes.Status504GatewayTimeout, "The request may have taken effect. It is safe to repeat only under the same Idempotency-Key."),

@@ -177,6 +177,11 @@ internal sealed class Batch(
 
     private async ValueTask<Outcome> RepairAsync(EntityCall call)
     {
+        if (call.Repair.Steering == Steering.Retry)
+        {
+            runtime.Crashes.Pardon(owner.Key);
+        }
+
         if (call.Repair.Steering != Steering.None)
         {
             return new Outcome { Reply = new CallReply(), Steering = call.Repair.Steering };
@@ -185,6 +190,11 @@ internal sealed class Batch(
         (Outcome outcome, StoredState after) = new StateRepair(runtime.Types, call, Marks).ApplyTo(State, version);
         if (call.Repair is { IsDryRun: false, WantsPlan: false })
         {
+            if (outcome.HasEffect())
+            {
+                runtime.Crashes.Pardon(owner.Key);
+            }
+
             State = after;
             return outcome;
         }

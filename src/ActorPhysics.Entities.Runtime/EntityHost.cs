@@ -1,5 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Client;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
@@ -7,6 +9,7 @@ using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -21,13 +24,15 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
     private const int InitialShards = 4;
     private const int MaxReplicas = 3;
 
-    private readonly Lazy<EntityClient> _client = new(() => new EntityClient(connect(), EntityTypes.Of(machines), services, isOfNode: true));
+    private readonly CrashGuard _crashes = new();
+    private EntityClient? _client;
+    private object? _clientGate;
     private EntityStorage? _storage;
 
-    public EntityClient Client => _client.Value;
+    public EntityClient Client => Volatile.Read(ref _client) ?? LazyInitializer.EnsureInitialized(ref _client, ref _clientGate, Connect);
 
     /// <summary>For <see cref="NodePorts.UsesEntities"/>.</summary>
-    public bool HasClient() => _client.IsValueCreated;
+    public bool HasClient() => Volatile.Read(ref _client) is not null;
 
     /// <summary>The simulator replaces it.</summary>
     public Action<Action> RunHandlers { get; init; } =
@@ -81,7 +86,28 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
     void IEntityHost.AnnounceStorage(NodeCore node) =>
         _storage?.Announce(node, services?.GetService<ILoggerFactory>()?.CreateLogger("ActorPhysics.Entities.Storage") ?? node.Logger);
 
+    IDisposable? IEntityHost.WatchCrashes(NodeCore node)
+    {
+        // A simulated node has no process that could end.
+        IReadOnlyList<EntityType> types = EntityTypes.Of(machines).All;
+        if (types.Count == 0 || node.Ports.Store.Files is not LocalStoreFiles)
+        {
+            return null;
+        }
+
+        _crashes.SetBuild(ApplicationBuild.Identify(types.Select(type => type.Class.Assembly)));
+        return CrashWatch.Start(node, _crashes);
+    }
+
+    byte[] IEntityHost.ExchangeEvidence(CrashEvidence theirs)
+    {
+        _crashes.Learn(Incident.AllIn(theirs));
+        return _crashes.Evidence.Encode();
+    }
+
     ByteString IEntityHost.ReadErasures(BackupSections backup, ulong after) => LaterErasures.Read(backup, after);
+
+    private EntityClient Connect() => new(connect(), EntityTypes.Of(machines), services, isOfNode: true) { Crashes = _crashes };
 
     private void Check(NodeOptions options, SpaceSetting? declared, IReadOnlyList<EntityType> types)
     {

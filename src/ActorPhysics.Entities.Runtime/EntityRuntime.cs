@@ -8,6 +8,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
@@ -50,6 +51,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
         Claims = new ClaimClient(node, caller);
+        Crashes = client.Crashes;
         _consumers = new ConsumerReports(caller);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
         Deliverer = new EntityDeliverer(caller);
@@ -74,6 +76,7 @@ internal sealed class EntityRuntime : IEntityRuntime
     public OutboxDesk Outboxes { get; }
     public EntityCaller Caller { get; }
     public ClaimClient Claims { get; }
+    public CrashGuard Crashes { get; }
     public EntityDeliverer Deliverer { get; }
 
     /// <summary>Whether a client has called one of this node's entities just now.</summary>
@@ -111,12 +114,14 @@ internal sealed class EntityRuntime : IEntityRuntime
     {
         NodeActivity activity = Caller.Meter?.Recent.Read() ?? new NodeActivity();
         activity.Consumers.Add(_consumers.Read());
+        activity.SetAside.Add(CrashReports.RowsOf(Crashes.Evidence));
         return EntityRequests.Encode(activity);
     }
 
     public void OnConsumersReported(ReadActivity report) => _consumers.Add(report);
 
-    public IEnumerable<NodeProblem> FindStalls(bool showsData) => _consumers.FindProblems(showsData);
+    public IEnumerable<NodeProblem> FindStalls(bool showsData) =>
+        _consumers.FindProblems(showsData).Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData));
 
     /// <summary>Callable on any loop.</summary>
     public void OnClientCall(MonotonicTime now) => Volatile.Write(ref _hasClientsUntilUs, (now + ClientPresence).Microseconds);

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Transactions;
@@ -38,6 +39,7 @@ public sealed class EntityClient
     internal EntityCaller Caller { get; }
     internal EntityTypes Types { get; }
     internal HandlerServices Services { get; }
+    internal CrashGuard Crashes { get; init; } = new();
     internal TimeSpan Timeout { get; private set; }
 
     /// <summary>Null in a view that sees all entities.</summary>

@@ -5,6 +5,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -135,7 +136,13 @@ public sealed class EntityEvents<TEvent>
     internal EventAttempts AttemptsOf(ConsumerId id, CancellationToken run) => new(_entities, id, _entities.Caller.Consumers.Add(id, run));
 
     /// <summary>Runs a consumer's function under the event's values, in a span that links to its trace.</summary>
-    internal async Task HandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
+    internal Task HandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
+    {
+        var work = new Work(WorkKind.Consumer, stored.Key, consumer, (ushort)stored.Row.Number);
+        return _entities.Crashes.RunAsync(work, _entities.Services.Flows, () => DecodeAndHandleAsync(consumer, stored, handle));
+    }
+
+    private async Task DecodeAndHandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
     {
         if (Decode(stored) is not { } happened)
         {

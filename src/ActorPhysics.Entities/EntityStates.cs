@@ -69,7 +69,7 @@ public sealed class EntityStates<TState>
         await NewGate().RequireAsync(key, cancellation).ConfigureAwait(false);
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         EntityRow row = await _entities.Caller.LoadAsync(key, _entities.Timeout, cancellation).ConfigureAwait(false);
-        return row.State.IsEmpty ? null : (TState)_type.Read(id, row.State);
+        return row.State.IsEmpty ? null : (TState)_type.Read(id, row.State, _entities.Crashes);
     }
 
     /// <summary>Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was asked for.</summary>
@@ -208,7 +208,7 @@ public sealed class EntityStates<TState>
     {
         try
         {
-            return (TState)_type.Read(_type.IdOf(key), stored);
+            return (TState)_type.Read(_type.IdOf(key), stored, _entities.Crashes);
         }
         catch (EntityException) when (search?.ShowsOtherValue(stored) == true)
         {

@@ -47,6 +47,9 @@ public enum EntityFailure
 
     /// <summary>What follows a watch's or page's token is no longer kept. Start again without the token.</summary>
     Cliff = 7,
+
+    /// <summary>The request has repeatedly ended a node's process, and is not run under this build. See docs/operations/crashes.md.</summary>
+    SetAside = 8,
 }
 
 /// <summary>A call to an entity failed, and changed nothing.</summary>

@@ -40,6 +40,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>How long this attempt may take; null leaves it to the destination's policy.</summary>
     internal TimeSpan? Timeout { get; init; }
 
+    /// <summary>Is given the deliverer's run, off the loop, and may delay or refuse it; null for the effect of a state machine.</summary>
+    internal Func<Func<Task<DeliveryResult>>, Task<DeliveryResult>>? Guard { get; init; }
+
     /// <summary>Set by a caller that knows <see cref="IsUnderFirstLeader"/> better than the effect's id does.</summary>
     internal bool? KnowsAllAttempts { get; init; }
 

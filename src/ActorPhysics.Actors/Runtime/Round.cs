@@ -20,6 +20,9 @@ public static class Round
     [ThreadStatic]
     private static List<ISleeper>? _sleepers;
 
+    /// <summary>Every thread that runs a loop works in rounds.</summary>
+    internal static bool IsUsedOnThisThread => _sleepers is not null;
+
     /// <summary>From now on, this thread must call <see cref="End"/> before it sleeps.</summary>
     public static void UseOnThisThread() => _sleepers ??= [];
 

@@ -85,7 +85,8 @@ internal static class ProcessCommands
             Reply<ReadOnlyMemory<byte>> stored = await caller.AskShardAsync(new() { Key = key, DetailsBefore = 0 }, timeout, cancellation);
             EntityDetails details = EntityDetails.Parser.ParseFrom(stored.Result.Span);
             TypeReport report = await ClusterReport.ReadAsync(caller, query, timeout, cancellation);
-            if (details is { Row.Version: 0, Pending.Count: 0, Events.Count: 0, IsPaused: false } && report.Failures.Count == 0)
+            bool isAbsent = details is { Row.Version: 0, Pending.Count: 0, Events.Count: 0, IsPaused: false } && report.Failures.Count == 0;
+            if (isAbsent && !await caller.HasWorkSetAsideAsync(key, timeout, cancellation))
             {
                 await Console.Error.WriteLineAsync($"there is no {parsed.GetValue(type)} '{parsed.GetValue(id)}'");
                 return ExitCodes.Failed;
@@ -104,8 +105,8 @@ internal static class ProcessCommands
             return ExitCodes.Failed;
         }
 
-        // A message that the entity fails to handle waits with its sender.
-        foreach (ByteString owner in entity.Report.Failures.Select(row => row.Owner).Append(entity.Key).Distinct())
+        // A message that the entity fails to handle waits with its sender. The entity comes first, so that it no longer sets that aside.
+        foreach (ByteString owner in entity.Report.Failures.Select(row => row.Owner).Prepend(entity.Key).Distinct())
         {
             await SendAsync(entity.Caller, owner, Steering.Retry, cancellation);
         }

@@ -87,7 +87,8 @@ internal sealed class EntityDeliverer(EntityCaller caller)
             default:
                 // The receiver had no receipt when this attempt began, by whichever clock.
                 ulong began = attempt.BeganAt.MillisecondsSince(new LogTime(2 * ClockSkew.MaxMs));
-                AttemptResult failed = WaitsForBuild(item.Call, reply) ? AttemptResult.Postponed() : AttemptResult.Failed("");
+                bool waits = reply.Failure == (uint)EntityFailure.SetAside || WaitsForBuild(item.Call, reply);
+                AttemptResult failed = waits ? AttemptResult.Postponed() : AttemptResult.Failed("");
                 failed.Settlement.Reason = DeadLetters.Describe(item, reply.Reason);
                 return SentAt(failed, began);
         }

@@ -5,9 +5,9 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
-using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -16,7 +16,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Attempts one shard's calls to other systems, for one term of its leader. Used on the loop.</summary>
-internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carrier, EntityTypes types)
+internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carrier, EntityRuntime runtime)
 {
     private const int MaxHistories = 10_000;
     private const int MaxKeptBodyBytes = 2048;
@@ -30,10 +30,11 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
     public void Begin(Attempt attempt, Action<AttemptResult> ended)
     {
         OwedItem item = attempt.Item;
-        var call = new OutgoingCall(item.Call, types.Find(item.Call.Key.Span));
+        var call = new OutgoingCall(item.Call, runtime.Types.Find(item.Call.Key.Span));
         _histories.Remove(item.Id, out FailedAttempts? earlier);
         AttemptHistory history = earlier?.History ?? new AttemptHistory();
         bool isWhole = earlier?.IsWhole ?? item.Attempts == 0;
+        bool isSetAside = false;
 
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
         EffectDelivery delivery = call.ToDelivery(Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1)) with
@@ -42,12 +43,19 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
             Timeout = untilDeadline < attempt.Policy.Timeout ? untilDeadline : null,
             Trace = item.Call.Message.Context.ToTrace(),
+            Guard = GuardAsync,
         };
 
         // The deliverer's task inherits the values.
         using RequestValues.Scope values = item.Call.Message.Context.Enter();
         carrier.Carry(delivery, result =>
         {
+            if (isSetAside)
+            {
+                ended(Postpone(item, earlier, result.Reason));
+                return;
+            }
+
             result = replica.Engine.State.MachineVersion >= EntityRequests.EventsVersion ? result : result with { Error = null };
             AttemptResult end = ResultOf(attempt, call, result);
             if (end.Settlement.Kind == SettlementKind.Retry && call.WantsAnswer)
@@ -62,6 +70,22 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
 
             ended(end);
         });
+
+        async Task<DeliveryResult> GuardAsync(Func<Task<DeliveryResult>> deliver)
+        {
+            Task<DeliveryResult>? run = null;
+            try
+            {
+                var work = Work.Of(WorkKind.Call, item.Call.Key, item.Call.Message);
+                await runtime.Crashes.RunAsync(work, runtime.Services.Flows, () => run = deliver()).ConfigureAwait(false);
+                return await run!.ConfigureAwait(false);
+            }
+            catch (EntityException refusal) when (run is null)
+            {
+                isSetAside = true;
+                return DeliveryResult.Failed(refusal.Message);
+            }
+        }
     }
 
     private static AttemptResult ResultOf(Attempt attempt, OutgoingCall call, DeliveryResult result)
@@ -78,6 +102,19 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         }
 
         return result.Outcome == DeliveryOutcome.Delivered ? AttemptResult.Done() : AttemptResult.Dead(reason) with { Outcome = result.Outcome };
+    }
+
+    /// <summary>The deliverer was not started, so the history stays as it was.</summary>
+    private AttemptResult Postpone(OwedItem item, FailedAttempts? earlier, string reason)
+    {
+        if (earlier is not null)
+        {
+            Remember(item.Id, earlier);
+        }
+
+        AttemptResult postponed = AttemptResult.Postponed();
+        postponed.Settlement.Reason = DeadLetters.Describe(item, reason);
+        return postponed;
     }
 
     private void Remember(ByteString id, FailedAttempts history)

@@ -120,7 +120,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         bool mayHaveUnknownAttempts = _term is null ? _lastEpoch == _replica.Epoch : _term.Epoch == _replica.Epoch && _seen.Tables != Machine.Tables;
         if (_term?.Epoch != _replica.Epoch)
         {
-            var services = new ServiceDeliverer(_replica, _node.Writes, _runtime.Types);
+            var services = new ServiceDeliverer(_replica, _node.Writes, _runtime);
             _term = new Term(_replica.Epoch, new Scheduler(_node.Policies, _node.Random.NextBits()), services);
             _lastEpoch = _replica.Epoch;
         }

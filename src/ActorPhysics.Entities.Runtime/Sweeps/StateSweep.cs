@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
@@ -31,6 +32,7 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
     private readonly Dictionary<(GroupId, string Type, ByteString Stamp), (MonotonicTime Until, long States)> _paused = [];
     private readonly Dictionary<EntityType, string> _awaitedNodes = [];
     private readonly Queue<SweepPass> _passes = [];
+    private Evidence? _evidence;
 
     public NodeCore Node => node;
 
@@ -46,6 +48,13 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
+        if (_evidence != runtime.Crashes.Evidence)
+        {
+            // A migration that was set aside may run again.
+            _evidence = runtime.Crashes.Evidence;
+            _paused.Clear();
+        }
+
         foreach (ReplicaActor leader in node.Leaders.Where(KeepsStamps).ToArray())
         {
             foreach (EntityType type in runtime.Types.All.Where(each => each.Schema.Meanings.Count > 0))

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -105,7 +106,8 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
         {
             try
             {
-                _page.Add((row, type.Rewrite(type.IdOf(row.Key), row.State, mayKeepNested: true)));
+                ByteString Rewrite() => type.Rewrite(type.IdOf(row.Key), row.State, mayKeepNested: true);
+                _page.Add((row, Runtime.Crashes.Run(Work.MigrationOf(row.Key), Rewrite)));
             }
             catch (Exception fault)
             {

@@ -149,6 +149,14 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         return Schemas.Parser.ParseFrom(own.Result.Span);
     }
 
+    /// <summary>Asks one of the shards' nodes whether some work of the entity is set aside.</summary>
+    public async Task<bool> HasWorkSetAsideAsync(ByteString key, TimeSpan timeout, CancellationToken cancellation)
+    {
+        Reply<ReadOnlyMemory<byte>> activity =
+            await Submit(RequestKind.EntityActivity, key, new ReadActivity(), timeout, cancellation).ConfigureAwait(false);
+        return NodeActivity.Parser.ParseFrom(activity.Result.Span).SetAside.Any(work => work.Entity == key);
+    }
+
     /// <summary>Tells one of the shards' nodes how this client's consumers get on.</summary>
     public async Task ReportAsync(ReadActivity report)
     {

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities.Crashes;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Flows;
@@ -46,11 +47,17 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Runs each continuation that was posted to the flow, in place of a plain call. Set it before <see cref="Start"/>.</summary>
     public Action<SendOrPostCallback, object?>? ContinuationRunner { get; set; }
 
+    /// <summary>Marks the threads that the flow occupies. Set it before <see cref="Start"/>.</summary>
+    public GuardedRun? Guarded { get; set; }
+
     public ByteString? Entity => entity;
 
     public bool IsSimulated => host.IsSimulated;
 
     public bool HasEnded => Volatile.Read(ref _hasEnded) || Volatile.Read(ref _openWork) < 0;
+
+    /// <summary>Whether it has ended before its code has, which may still run.</summary>
+    public bool IsAbandoned => HasEnded && !_hasReturned;
 
     /// <summary>False while it still waits for a thread.</summary>
     public bool IsUnderWay => _hasStarted && !HasEnded;
@@ -161,6 +168,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     private void OnThreadEntered()
     {
         Interlocked.Increment(ref _threads);
+        Guarded?.EnterThread();
 
         // Without a context, an async void method would throw its exception on the thread pool.
         if (SynchronizationContext.Current is null or DelivererFlowContext && !host.IsSimulated && TaskScheduler.Current == TaskScheduler.Default)
@@ -172,6 +180,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     private void OnThreadLeft()
     {
         Interlocked.Decrement(ref _threads);
+        Guarded?.LeaveThread();
         if (SynchronizationContext.Current is FlowContext { Lane: FlowLane.Pool })
         {
             SynchronizationContext.SetSynchronizationContext(null);
@@ -197,6 +206,11 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
         {
             Interlocked.CompareExchange(ref _fault, fault, comparand: null);
             _wasGivenUp = true;
+            if (fault is OutOfMemoryException && HasEnded)
+            {
+                // A large heap takes longer to fill than the caller waits.
+                Guarded?.Finish(fault);
+            }
         }
 
         _hasReturned = true;

@@ -5,6 +5,7 @@ using System.Reflection;
 using System.Text;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
@@ -143,6 +144,10 @@ internal sealed class EntityType
     /// <exception cref="EntityException">This build cannot read the state.</exception>
     public object Read(string id, ByteString stored) => Naming(id, () => StateCodec.Decode(stored.Span)!);
 
+    /// <summary>As the other overload, for a reader that may be a node.</summary>
+    public object Read(string id, ByteString stored, CrashGuard guard) =>
+        MayMigrate(stored) ? guard.Run(Work.MigrationOf(KeyOf(id)), () => Read(id, stored)) : Read(id, stored);
+
     /// <exception cref="EntityException">This build cannot read the state without a loss.</exception>
     public LoadedState Load(string id, ByteString stored) => Naming(id, () => new LoadedState(StateCodec, stored));
 
@@ -232,11 +237,28 @@ internal sealed class EntityType
         using Activity? span = EntitySpans.StartHandler(Name, id, message, services.Cause);
         try
         {
-            return await HandleAsync(id, stored, message, services, copies, now).ConfigureAwait(false);
+            if (services is { Entities.Crashes: { } guard, Flow: { Entity: { } key } flow })
+            {
+                flow.Guarded = await guard.BeginAsync(Work.Of(WorkKind.Handler, key, message), services.Flows).ConfigureAwait(false);
+            }
+
+            (Outcome Outcome, StoredState After) result = await HandleAsync(id, stored, message, services, copies, now).ConfigureAwait(false);
+            services.Flow?.Guarded?.Finish(fault: null);
+            if (result.Outcome.Erases)
+            {
+                services.Entities?.Crashes.Pardon(KeyOf(id));
+            }
+
+            return result;
         }
-        catch (Exception fault) when (span is not null)
+        catch (Exception fault)
         {
-            span.Fail(fault);
+            span?.Fail(fault);
+            if (services.Flow is { IsAbandoned: false, Guarded: { } guarded })
+            {
+                guarded.Finish(fault);
+            }
+
             throw;
         }
     }
@@ -245,8 +267,16 @@ internal sealed class EntityType
         string id, StoredState stored, Message message, HandlerServices services, HandlerRecord? copies, DateTimeOffset? now)
     {
         Handler handler = HandlerNamed(message.Name);
-        object request = handler.Decode(message);
-        var state = new WorkingState(this, id, stored);
+        object request;
+        WorkingState state;
+        using (GuardedRun.OnThisThread(services.Flow?.Guarded))
+        {
+            request = handler.Decode(message);
+            state = stored.Kept is null && services.Entities is { } client && MayMigrate(stored.Bytes)
+                ? Migrate(id, stored, client.Crashes)
+                : new WorkingState(this, id, stored);
+        }
+
         bool exists = !stored.Bytes.IsEmpty;
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value)
         {
@@ -260,6 +290,9 @@ internal sealed class EntityType
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create!, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };
+
+        // The getters and converters of the state are the application's code too.
+        using GuardedRun.Section saving = GuardedRun.OnThisThread(services.Flow?.Guarded);
         var after = new StoredState(ByteString.Empty);
         if (outcome.Deleted)
         {
@@ -291,6 +324,12 @@ internal sealed class EntityType
     }
 
     private static bool HasValues(CollectionEdits edits) => edits.Items.Any(item => !item.Value.IsEmpty);
+
+    private bool MayMigrate(ByteString stored) => _hasSteps && !stored.IsEmpty && !StateStamp.Of(stored.Span).AsSpan().StartsWith(_stamp);
+
+    /// <summary>A migration is work of its own, because it would crash for every request and reader alike.</summary>
+    private WorkingState Migrate(string id, StoredState stored, CrashGuard guard) =>
+        guard.Run(Work.MigrationOf(KeyOf(id)), () => new WorkingState(this, id, stored));
 
     /// <summary>Puts the entity's name into a failure of the work.</summary>
     private T Naming<T>(string id, Func<T> work)

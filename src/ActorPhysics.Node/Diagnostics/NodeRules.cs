@@ -50,6 +50,9 @@ internal static class NodeRules
             ProblemKind.StalledNode => As("Node stalled", $"Check its disk or database, and stop no other node. {SeePartialFailures}").AtOnce(),
             ProblemKind.Archive =>
                 As("Continuous backup", "Do what it says; writes go on meanwhile. See docs/operations/continuous-backup.md.").AtOnce(),
+            ProblemKind.SetAside => As(
+                "Work set aside",
+                "Deploy a mended build, or remove the cause and run 'actorphysics entities retry'. See docs/operations/crashes.md.").AtOnce(),
             ProblemKind.StalledConsumer => As(
                 "Consumer stalled",
                 "Remove the cause, or skip the event with 'actorphysics entities skip-event'. See docs/operations/consumers.md.").AtOnce(),

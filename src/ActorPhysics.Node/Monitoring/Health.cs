@@ -61,6 +61,9 @@ internal enum ProblemKind
     /// <summary>A group has one copy by choice, in a cluster of several nodes.</summary>
     SingleCopy,
 
+    /// <summary>Work of an entity is not run, because it ends the process.</summary>
+    SetAside,
+
     /// <summary>Continuous backup fails, or is behind.</summary>
     Archive,
 
@@ -85,7 +88,7 @@ public sealed class Health
     /// its remedy. Nor does a chosen single copy.
     /// </summary>
     internal bool IsSound =>
-        Problems.All(problem => problem.Kind is ProblemKind.Backlog or ProblemKind.SingleCopy or ProblemKind.Archive or ProblemKind.StalledConsumer);
+        Problems.All(problem => problem.Kind is ProblemKind.Backlog or ProblemKind.SingleCopy || IsOfCluster(problem));
 
     /// <summary>
     /// A node is unhealthy until it has started and caught up, while one of its running replicas knows no leader, while its build cannot run one of its
@@ -173,7 +176,8 @@ public sealed class Health
         string.Join('\n', Problems.Take(MaxProblemsInText).Select(problem => problem.Description).Prepend(Level.ToString().ToLowerInvariant()))
         + (Problems.Length > MaxProblemsInText ? $"\nand {Problems.Length - MaxProblemsInText} more" : "");
 
-    private static bool IsOfCluster(HealthProblem problem) => problem.Kind is ProblemKind.Archive or ProblemKind.StalledConsumer;
+    private static bool IsOfCluster(HealthProblem problem) =>
+        problem.Kind is ProblemKind.Archive or ProblemKind.StalledConsumer or ProblemKind.SetAside;
 
     private static bool IsShard(GroupId group) => group.CompareTo(GroupCharter.FirstMadeGroup) >= 0;
 
@@ -262,6 +266,7 @@ public sealed class Health
                     { Unfitness: FitnessLevel.Stalled } => ProblemKind.StalledNode,
                     { IsOfClock: true } => ProblemKind.WrongClock,
                     { IsOfArchive: true } => ProblemKind.Archive,
+                    { IsOfCrashes: true } => ProblemKind.SetAside,
                     { Stall.Length: > 0 } => ProblemKind.StalledConsumer,
                     _ => ProblemKind.NotServing,
                 },

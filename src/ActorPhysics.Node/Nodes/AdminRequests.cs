@@ -72,6 +72,18 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         }
     }
 
+    public static void ExchangeEvidence(NodeCore node, PendingReply reply, in ClientRequest request)
+    {
+        if (GeneratedMessages.TryParse(CrashEvidence.Parser, request.Operation, out CrashEvidence? theirs))
+        {
+            reply.Answer(node.Ports.Entities?.ExchangeEvidence(theirs) ?? []);
+        }
+        else
+        {
+            reply.AnswerMalformed();
+        }
+    }
+
     public static void AnswerStatus(NodeCore node, PendingReply reply, StatusOperation status) =>
         node.Status.Answer(reply.Requester, reply.Group, status, encoded => reply.Answer(encoded.Span));
 

@@ -43,6 +43,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     private readonly TransactionWarden _warden;
     private readonly ReplicaReplacer _replacer;
     private readonly ForcedRecovery _recovery;
+    private IDisposable? _crashWatch;
 
     /// <param name="registered">The application's deliverers. They take precedence over <paramref name="configured"/>.</param>
     /// <param name="configured">The deliverers that the settings name.</param>
@@ -264,6 +265,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     /// <exception cref="TransportConfigurationException">An address in the settings cannot be used.</exception>
     public void Start(MonotonicTime? since)
     {
+        _crashWatch = Ports.Entities?.WatchCrashes(this);
         Capacity.Start();
         Directory.Open();
         Startup.Begin(since);
@@ -314,6 +316,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public void Dispose()
     {
+        _crashWatch?.Dispose();
         Backups.Dispose();
         Importer.Dispose();
         Capacity.Dispose();

@@ -115,6 +115,12 @@ internal interface IEntityHost
     /// <exception cref="NodeStartException">Their space cannot be created.</exception>
     void AnnounceStorage(NodeCore node);
 
+    /// <summary>Begins to look for work that ends the process, until the result is disposed of. Call it before any replica runs.</summary>
+    IDisposable? WatchCrashes(NodeCore node);
+
+    /// <summary>The answer to <see cref="RequestKind.CrashEvidence"/>.</summary>
+    byte[] ExchangeEvidence(Wire.Protos.Entities.CrashEvidence theirs);
+
     /// <inheritdoc cref="ErasureReader"/>
     ByteString ReadErasures(BackupSections backup, ulong after);
 }
@@ -139,7 +145,7 @@ internal interface IEntityRuntime
 
     void OnConsumersReported(Wire.Protos.Entities.ReadActivity report);
 
-    /// <summary>The consumers and projections that have stalled.</summary>
+    /// <summary>The consumers and projections that have stalled, and the work that is set aside.</summary>
     /// <param name="showsData">Whether the asker may see ids and the texts of errors.</param>
     IEnumerable<NodeProblem> FindStalls(bool showsData);
 

@@ -43,6 +43,7 @@ internal static class RequestTable
         new(RequestKind.ReadParcel, NoRole, ToNode(TakeOrder), NodesOnly: true),
         new(RequestKind.ReadClock, NoRole, ToNode(ClockWatch.Answer), NodesOnly: true),
         new(RequestKind.ReadVitals, NoRole, ToNode(FitnessWatch.Answer), NodesOnly: true),
+        new(RequestKind.CrashEvidence, NoRole, ToNode(ExchangeEvidence), NodesOnly: true),
         new(RequestKind.Relay, NoRole, (node, requester, in request, token) => node.Relays.Accept(requester, request, token), NodesOnly: true, ServesByzantine: true),
 
         // A node that joins reports as a client. The handler checks that its certificate names that node.

@@ -195,6 +195,9 @@ internal sealed record NodeProblem(string Description, bool BlocksReadiness)
 
     /// <summary>If a consumer or a projection has stalled: the start of the description, which has no data of entities. Otherwise empty.</summary>
     public string Stall { get; init; } = "";
+
+    /// <summary>Whether the <see cref="Stall"/> is that of work which is set aside.</summary>
+    public bool IsOfCrashes { get; init; }
 }
 
 /// <summary>A transaction that is not over.</summary>
@@ -323,6 +326,7 @@ internal static class StatusMapping
         Unfitness = (uint)problem.Unfitness,
         Archive = problem.IsOfArchive,
         Stall = problem.Stall,
+        Crashes = problem.IsOfCrashes,
     };
 
     private static NodeProblem FromMessage(Protos.NodeProblem message) =>
@@ -333,6 +337,7 @@ internal static class StatusMapping
             Unfitness = (FitnessLevel)message.Unfitness,
             IsOfArchive = message.Archive,
             Stall = message.Stall,
+            IsOfCrashes = message.Crashes,
         };
 
     private static Protos.GroupStatus ToMessage(GroupStatus status)

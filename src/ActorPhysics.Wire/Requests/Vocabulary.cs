@@ -49,6 +49,7 @@ public enum RequestKind
     EntitySchemas = 71,
     EntityActivity = 72,
     Scrub = 73,
+    CrashEvidence = 74,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

@@ -59,6 +59,7 @@ public sealed class RequestTableTests
         [RequestKind.Relay] = Nodes,
         [RequestKind.ReadClock] = Nodes,
         [RequestKind.ReadVitals] = Nodes,
+        [RequestKind.CrashEvidence] = Nodes,
         [RequestKind.Backup] = ClusterAdmin,
         [RequestKind.Scrub] = ClusterAdmin,
         [RequestKind.History] = GroupReader,

@@ -52,6 +52,13 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
             .ThenBy(row => row.Name, StringComparer.Ordinal),
     ];
 
+    public SetAsideRow[] ListSetAside() =>
+    [
+        .. reports.SelectMany(report => report.SetAside)
+            .Select(work => new SetAsideRow(StoredText.NameOf(work.Entity.Span), work.Description))
+            .Distinct(),
+    ];
+
     private static ConsumerRow RowOf(ConsumerActivity report, bool showsData)
     {
         bool showsTrouble = showsData && report.ErrorType.Length > 0;

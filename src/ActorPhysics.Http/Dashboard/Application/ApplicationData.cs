@@ -88,7 +88,8 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             viewer.EntitiesRefusal is { } hidden ? Withheld<BusyRow>(hidden) : new(activity.ListBusiest(), Note: null),
             viewer.OutboxRefusal is { } denial ? Withheld<QueueRow>(denial) : owed!.ListQueues(),
             (viewer.OutboxRefusal ?? viewer.EntitiesRefusal) is { } refusal ? Withheld<DeadLetterRow>(refusal) : owed!.ListDead(),
-            activity.ListConsumers(showsData: viewer.EntitiesRefusal is null));
+            activity.ListConsumers(showsData: viewer.EntitiesRefusal is null),
+            viewer.EntitiesRefusal is null ? activity.ListSetAside() : []);
     }
 
     private async Task<SearchView> SearchAsync(IQueryCollection query, Viewer viewer)

@@ -25,7 +25,10 @@ internal sealed record ApplicationView(
     Listing<BusyRow> Busiest,
     Listing<QueueRow> Destinations,
     Listing<DeadLetterRow> DeadLetters,
-    ConsumerRow[] Consumers);
+    ConsumerRow[] Consumers,
+    SetAsideRow[] SetAside);
+
+internal sealed record SetAsideRow(EntityName Entity, string Description);
 
 internal sealed record CallFigures(long Done, long Refused, long Failed, long Conflicts, double? MedianMs, double? P99Ms, int? LargestStateBytes);
 

@@ -13,6 +13,7 @@ interface ApplicationView {
   destinations: Listing<QueueRow>;
   deadLetters: Listing<DeadLetterRow>;
   consumers: ConsumerRow[];
+  setAside: SetAsideRow[];
 }
 interface CallFigures {
   done: number;
@@ -27,6 +28,8 @@ interface CallSummary { rate: number; figures: CallFigures }
 interface RequestRow { type: string; request: string; summary: CallSummary; calls: number[] }
 interface BusyRow { entity: EntityName; calls: number }
 interface DeadLetterRow { id: string; owner: EntityName | null; queue: string; attempts: number; givenUpAtMs: number; reason: string }
+interface SetAsideRow { entity: EntityName; description: string }
+
 interface ConsumerRow {
   type: string;
   name: string;

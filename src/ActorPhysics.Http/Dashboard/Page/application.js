@@ -27,7 +27,9 @@ export function showApplication(cluster, application) {
     return;
   }
 
-  render("application-gaps", ...application.gaps.map(gap => html("p", { class: "finding" }, `Calls are missing: ${gap}.`)));
+  render("application-gaps",
+    ...application.setAside.map(setAsideFinding),
+    ...application.gaps.map(gap => html("p", { class: "finding" }, `Calls are missing: ${gap}.`)));
   showTotals(cluster, application);
   showCharts(application);
   render("requests", application.requests.length ? requestTable(application.requests) : note("No entity was called in the last five minutes."));
@@ -89,6 +91,10 @@ function showCharts({ steps, stepSeconds }) {
   render("trouble-chart", barChart({ series: troubles, stepSeconds, format: number }));
   render("size-chart", lineChart({ series: sizes, stepSeconds, format: size, isBinary: true }));
 }
+
+/** @param {SetAsideRow} work */
+const setAsideFinding = work =>
+  html("p", { class: "finding" }, badge("bad", "set aside"), " ", entityLink(work.entity), ": ", plain(work.description));
 
 /** @param {RequestRow[]} rows */
 const requestTable = rows => table(
