@@ -23,6 +23,7 @@
 - { name: Change an entity's code, href: entities-changes.md }
 - { name: Mistakes at compile time, href: entities-analyzer.md }
 - { name: Entities behind HTTP, href: entities-http.md }
+- { name: When a service is overloaded, href: overload.md }
 - { name: Test a service, href: entities-testing.md }
 - { name: Simulate entities, href: entities-simulation.md }
 - { name: Write a machine, href: writing-a-machine.md }

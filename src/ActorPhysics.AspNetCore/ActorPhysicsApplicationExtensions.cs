@@ -10,7 +10,9 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Serves and runs an application that has called <see cref="ActorPhysicsBuilderExtensions.AddActorPhysics"/>.</summary>
 public static partial class ActorPhysicsApplicationExtensions
 {
-    /// <summary>Answers every failure with problem details, and maps <c>/healthz</c> and <c>/readyz</c>. Call it before other middleware.</summary>
+    /// <summary>
+    /// Answers every failure with problem details, sheds overload, and maps <c>/healthz</c> and <c>/readyz</c>. Call it before other middleware.
+    /// </summary>
     public static WebApplication UseActorPhysics(this WebApplication app)
     {
         ArgumentNullException.ThrowIfNull(app);
@@ -30,8 +32,8 @@ public static partial class ActorPhysicsApplicationExtensions
         }
 
         // Otherwise a fallback policy for authorization would have Kubernetes restart healthy nodes.
-        app.MapHealthChecks("/healthz", ChecksTagged("live")).AllowAnonymous();
-        app.MapHealthChecks("/readyz", ChecksTagged("ready")).AllowAnonymous();
+        app.MapHealthChecks("/healthz", ChecksTagged("live")).AllowAnonymous().WithoutAdmission();
+        app.MapHealthChecks("/readyz", ChecksTagged("ready")).AllowAnonymous().WithoutAdmission();
         return app;
     }
 

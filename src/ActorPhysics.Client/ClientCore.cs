@@ -172,6 +172,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
                 _pendingBytes += request.Payload.Length;
                 _clock.WakeBy(request.Deadline);
                 request.StartSpan(traceParent);
+                request.StartWatch();
                 request.TriesLease = Options.PrefersLeases && request.IsStrongRead && (request.Space is not null || Options.MayUseLeaseOf(request.Group));
                 request.IsBeingSubmitted = true;
                 if (request.Space is null)

@@ -3,10 +3,12 @@ using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Http;
 using ActorPhysics.Http.Idempotency;
+using ActorPhysics.Http.Overload;
 using ActorPhysics.Wire.Outbox;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Microsoft.AspNetCore.Http;
 
@@ -61,8 +63,24 @@ public static partial class EntityHttpExtensions
     public static IResult WatchAllAsEvents<TState>(this EntityStates<TState> states, string prefix = "", Func<TState, object>? view = null)
         where TState : class => new WatchResult<TState>(states, (each, after, cancellation) => each.WatchAllAsync(prefix, after, cancellation), view);
 
-    /// <summary>Turns each <see cref="RequestException"/> into problem details (RFC 9457). What is not the caller's fault is logged, and not shown.</summary>
-    public static IApplicationBuilder UseEntityProblemDetails(this IApplicationBuilder app) => app.Use(async (http, next) =>
+    /// <summary>
+    /// Turns each <see cref="RequestException"/> into problem details (RFC 9457). What is not the caller's fault is logged, and not shown.
+    /// It also refuses the requests that an overloaded route cannot begin within <see cref="EntityHttpOptions.WaitBudget"/>.
+    /// </summary>
+    public static IApplicationBuilder UseEntityProblemDetails(this IApplicationBuilder app)
+    {
+        ArgumentNullException.ThrowIfNull(app);
+        EntityHttpOptions options = app.ApplicationServices.GetService<IOptions<EntityHttpOptions>>()?.Value ?? new EntityHttpOptions();
+        if (options.WaitBudget != Timeout.InfiniteTimeSpan)
+        {
+            // The application's clock may be one that a test stops or skips.
+            app.Use(next => new AdmissionMiddleware(next, options.WaitBudget, TimeProvider.System).InvokeAsync);
+        }
+
+        return app.Use(ExplainFailuresAsync);
+    }
+
+    private static async Task ExplainFailuresAsync(HttpContext http, RequestDelegate next)
     {
         var earlier = EffectWatch.Begin();
         try
@@ -91,7 +109,7 @@ public static partial class EntityHttpExtensions
             await TypedResults.Problem(detail, statusCode: status, extensions: [new("mayHaveTakenEffect", mayHaveTakenEffect)])
                 .ExecuteAsync(http).ConfigureAwait(false);
         }
-    });
+    }
 
     private static (int Status, string Detail) ProblemOf(RequestException failure, bool mayHaveTakenEffect) => failure switch
     {

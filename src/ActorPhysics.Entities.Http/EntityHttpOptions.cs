@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Overload;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http;
@@ -23,4 +24,24 @@ public sealed class EntityHttpOptions
             field = value;
         }
     } = TimeSpan.FromSeconds(15);
+
+    /// <summary>
+    /// How long a request to an overloaded route may wait for its turn before it gets a 503. Half a second by default.
+    /// <see cref="Timeout.InfiniteTimeSpan"/> lets every request run at once. See docs/overload.md.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">It is below 10 milliseconds, or above a minute.</exception>
+    public TimeSpan WaitBudget
+    {
+        get;
+        set
+        {
+            if (value != Timeout.InfiniteTimeSpan)
+            {
+                ArgumentOutOfRangeException.ThrowIfLessThan(value, TimeSpan.FromMilliseconds(10), nameof(WaitBudget));
+                ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromMinutes(1), nameof(WaitBudget));
+            }
+
+            field = value;
+        }
+    } = AdmissionGate.DefaultBudget;
 }

@@ -5,7 +5,6 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Crashes;
@@ -29,14 +28,11 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal sealed class EntityRuntime : IEntityRuntime
 {
-    private static readonly TimeSpan ClientPresence = TimeSpan.FromMilliseconds(100);
-
     private readonly ConditionalWeakTable<HostedGroup, EntityShard> _shards = [];
     private readonly ConditionalWeakTable<ReplicaActor, ShardScheduler> _schedulers = [];
     private readonly NodeCore _node;
     private readonly SplitMix64 _versions;
     private readonly ConsumerReports _consumers;
-    private long _hasClientsUntilUs;
 
     /// <param name="client">Delivers timers, messages and answers.</param>
     /// <param name="runHandlers">Runs user code later, off the loop. It may block.</param>
@@ -79,9 +75,6 @@ internal sealed class EntityRuntime : IEntityRuntime
     public CrashGuard Crashes { get; }
     public EntityDeliverer Deliverer { get; }
 
-    /// <summary>Whether a client has called one of this node's entities just now.</summary>
-    public bool HasClients => Loop.Now.Microseconds < Volatile.Read(ref _hasClientsUntilUs);
-
     public EntityTypes Types { get; }
     public StateCache States { get; }
     public HandlerServices Services { get; }
@@ -122,9 +115,6 @@ internal sealed class EntityRuntime : IEntityRuntime
 
     public IEnumerable<NodeProblem> FindStalls(bool showsData) =>
         _consumers.FindProblems(showsData).Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData));
-
-    /// <summary>Callable on any loop.</summary>
-    public void OnClientCall(MonotonicTime now) => Volatile.Write(ref _hasClientsUntilUs, (now + ClientPresence).Microseconds);
 
     /// <summary>Random, so that no version comes back after a deletion or a restore. Callable on any loop.</summary>
     public ulong NewVersion()

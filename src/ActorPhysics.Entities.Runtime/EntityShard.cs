@@ -58,12 +58,16 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
             return new RequestRefusal(ResponseOutcome.Refused, EntityCopy.HandlersMustRunOnNodes);
         }
 
-        if (call.Origin is not { Caller: 0 })
+        var pending = new PendingCall(call, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs)) { Arrival = Loop.Now };
+        if (pending.IsOfClient)
         {
-            runtime.OnClientCall(Loop.Now);
+            group.Node.ClientPressure.OnCall(pending.Arrival);
+        }
+        else if (call.Repair is not null)
+        {
+            group.Node.ClientPressure.OnRepair(token.Source, pending.Arrival);
         }
 
-        var pending = new PendingCall(call, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs)) { Arrival = Loop.Now };
         if (call.Trial is not null)
         {
             new TrialRun(this, pending, replica.Engine.State.MachineVersion).Start();

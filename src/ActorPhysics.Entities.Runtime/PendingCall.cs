@@ -30,6 +30,9 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// <summary>Whether it is a timer or a message, which the outbox retries after a failure.</summary>
     public bool IsDelivery => Origin.Caller == 0;
 
+    /// <summary>Whether background work yields to it. A transaction's load has no origin.</summary>
+    public bool IsOfClient => call is { Repair: null, Origin: not { Caller: 0 } };
+
     /// <summary>Whether it is a client's call with an idempotency key.</summary>
     public bool HasKey => !IsDelivery && !Origin.Receipt.IsEmpty;
 

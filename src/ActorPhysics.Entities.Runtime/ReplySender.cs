@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -24,6 +25,11 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
     public void Respond(PendingCall call, CallReply reply, bool isRecorded)
     {
         reply.IsRecorded = isRecorded;
+        if (call.Call.Repair is not null)
+        {
+            reply = new CallReply(reply) { RestFactor = node.ClientPressure.At(node.Loop.Now).RestFactorOfRewrites() };
+        }
+
         Respond(call, EntityRequests.Encode(reply));
     }
 
@@ -35,6 +41,7 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
             return;
         }
 
+        NoteWait(call);
         foreach (RequestToken token in call.Copies.Prepend(call.Token))
         {
             node.Router.Respond(token, answer.Outcome, answer.Detail, answer.Leader, (uint)answer.RetryAfter.TotalMilliseconds, answer.Result.Span);
@@ -43,10 +50,20 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
 
     private void Respond(PendingCall call, ReadOnlyMemory<byte> result)
     {
+        NoteWait(call);
         SendFromAnyLoop(call.Token, result, call.Deadline);
         foreach (RequestToken copy in call.Copies)
         {
             SendFromAnyLoop(copy, result, call.Deadline);
+        }
+    }
+
+    private void NoteWait(PendingCall call)
+    {
+        if (call.IsOfClient)
+        {
+            MonotonicTime now = node.Loop.Now;
+            node.ClientPressure.OnAnswer(now.Since(call.Arrival), now);
         }
     }
 

@@ -183,7 +183,7 @@ public sealed class EntityTransaction
         if (SeatFor(copy.Key) is { Turn.Task: var turn })
         {
             Task waited = turn.WaitAsync(_deadline.Remaining, _entities.Caller.Clock, _cancellation);
-            await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await TransactionLane.WaitAsync(waited, Seat!).ConfigureAwait(false);
             _cancellation.ThrowIfCancellationRequested();
             if (!turn.IsCompleted)
             {

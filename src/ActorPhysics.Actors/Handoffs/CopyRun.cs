@@ -23,6 +23,7 @@ internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn term
     private Protos.CopyPosition _position = new();
     private ImmutableArray<NodeId> _sources = [];
     private TimerHandle? _timer;
+    private MonotonicTime _pageBegan;
     private int _source;
     private int _pageBytes = PiecesPerPage * courier.Bounds.PieceBytes;
     private int _failures;
@@ -62,6 +63,7 @@ internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn term
     private void ReadPage()
     {
         _timer = null;
+        _pageBegan = courier.Loop.Now;
         bool isKnownFrozen = _waiting.Count > 0;
         var wanted = new Protos.ReadPage { From = _position, PageBytes = _pageBytes };
         new PageRun(courier, taker, terms, _sources[_source % _sources.Length], wanted, run => OnPage(run, isKnownFrozen)).Begin();
@@ -99,7 +101,8 @@ internal sealed class CopyRun(HandoffCourier courier, GroupId taker, TakeIn term
         _pageBytes = isCrowded
             ? Math.Min(2 * _pageBytes, PageBuilder.MaxPageBytes)
             : Math.Max(_pageBytes / 4 * 3, PiecesPerPage * courier.Bounds.PieceBytes);
-        MonotonicTime next = !page.To.WalkFrom.Equals(page.From.WalkFrom) ? courier.Pay((int)page.Seal.LengthBytes)
+        TimeSpan rest = isCrowded || _waiting.Count > 0 ? TimeSpan.Zero : courier.RestAfter(courier.Loop.Now - _pageBegan);
+        MonotonicTime next = !page.To.WalkFrom.Equals(page.From.WalkFrom) ? courier.Pay((int)page.Seal.LengthBytes) + rest
             : run.Taken is null && _waiting.Count == 0 ? courier.Loop.Now + FollowEvery
             : courier.Loop.Now;
         _timer = courier.Loop.SetTimer(next, this, tag: 0);

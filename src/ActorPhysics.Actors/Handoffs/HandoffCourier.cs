@@ -42,6 +42,9 @@ public sealed class HandoffCourier
     public HandoffCourier(IEventLoop loop, INodeRequests requests, NodeId self, CourierBounds bounds, Func<GroupId, KeyOwnership?> ownershipOf) =>
         (Loop, Requests, Self, Bounds, _ownershipOf) = (loop, requests, self, bounds, ownershipOf);
 
+    /// <summary>How long a copy leaves to the node's clients after a page that took so long.</summary>
+    internal Func<TimeSpan, TimeSpan> RestAfter { get; init; } = static _ => TimeSpan.Zero;
+
     internal IEventLoop Loop { get; }
     internal INodeRequests Requests { get; }
     internal NodeId Self { get; }

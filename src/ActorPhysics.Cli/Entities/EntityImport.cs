@@ -13,9 +13,6 @@ namespace ActorPhysics.Cli.Entities;
 /// <summary>Puts the entities of a JSON Lines file. A bad line is named, and the others go on.</summary>
 internal sealed class EntityImport(EntityRepairer repairer)
 {
-    // Many lines share each log entry and each fsync. The application's calls queue behind them, so their bytes are bounded too.
-    private const int LinesAtOnce = 256;
-    private const int BytesAtOnce = 1024 * 1024;
     private const int LinesPerReport = 10_000;
     private const int StepsPerReport = 500;
     private const long MaxBlockedBytes = 256 * 1024 * 1024;
@@ -51,10 +48,8 @@ internal sealed class EntityImport(EntityRepairer repairer)
                 cancellation.ThrowIfCancellationRequested();
                 _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.Bytes, lines.Position));
                 _bytesUnderWay += line.Bytes;
-                while (_underWay.Count >= LinesAtOnce || _bytesUnderWay >= BytesAtOnce)
-                {
-                    await AwaitOldestAsync(fileBytes);
-                }
+                repairer.Pace.OnLineBegun();
+                await MakeRoomAsync(fileBytes, cancellation);
             }
 
             while (_underWay.Count > 0)
@@ -81,6 +76,21 @@ internal sealed class EntityImport(EntityRepairer repairer)
             }
 
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
+        }
+    }
+
+    private async ValueTask MakeRoomAsync(long fileBytes, CancellationToken cancellation)
+    {
+        ImportPace pace = repairer.Pace;
+        bool endsWave = pace.Yields && pace.IsFull(_underWay.Count, _bytesUnderWay);
+        while (endsWave ? _underWay.Count > 0 : pace.IsFull(_underWay.Count, _bytesUnderWay))
+        {
+            await AwaitOldestAsync(fileBytes);
+        }
+
+        if (endsWave)
+        {
+            await Task.Delay(pace.EndWave(), cancellation);
         }
     }
 

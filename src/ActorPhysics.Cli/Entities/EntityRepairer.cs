@@ -15,6 +15,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
 {
     public EntityCaller Caller { get; } = new(client);
 
+    public ImportPace Pace { get; } = new(TimeProvider.System);
+
     public bool IsDryRun => options.IsDryRun;
 
     /// <summary>Returns false if the entity was as wanted already.</summary>
@@ -126,6 +128,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         var message = new Message { Name = Names.RepairMessage, Json = line.State };
         var call = new EntityCall { Key = line.Key, Origin = new Origin(), Message = message, Repair = repair };
         CallReply reply = await ExplainAsync(Caller.CallAsync(call, client.Options.RequestTimeout, cancellation).AsTask());
+        Pace.OnReply(reply.RestFactor);
         reply.Unwrap(codec: null);
         return reply.Json;
     }

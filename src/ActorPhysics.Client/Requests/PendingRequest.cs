@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Threading.Tasks.Sources;
 using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Routing;
 using ActorPhysics.Client.Sessions;
 using ActorPhysics.Client.Spaces;
@@ -27,6 +28,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     private Reply<ReadOnlyMemory<byte>> _reply;
     private Exception? _failure;
     private Activity? _span;
+    private CallWatch? _watch;
 
     public PendingRequest(PendingRequestPool pool, bool inlineContinuations)
     {
@@ -213,6 +215,13 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         }
     }
 
+    /// <summary>Counts the time until the caller takes the outcome as a wait of the current flow, if that is watched.</summary>
+    public void StartWatch()
+    {
+        _watch = IsInternal || IsLongPoll ? null : CallWatch.Current;
+        _watch?.BeginCall();
+    }
+
     /// <summary>Notes the outcome, under the gate; <see cref="Complete"/> follows outside it.</summary>
     public void Succeed(in Reply<ReadOnlyMemory<byte>> reply) => _reply = reply;
 
@@ -250,6 +259,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         {
             if (whole)
             {
+                _watch?.EndCall();
                 Reset();
                 _pool.Return(this);
             }
@@ -268,6 +278,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         _reply = default;
         _failure = null;
         _span = null;
+        _watch = null;
         TraceParent = null;
         CausalSession = null;
         StaleRefusal = null;

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -12,8 +13,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <param name="IsOwn">Whether no other leader, and no other scheduler, can have attempted the head of a lane.</param>
 internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, MonotonicTime Now, LogTime Time, Func<LaneRow, bool> IsOwn)
 {
-    /// <summary>Whether clients have called this node's entities just now.</summary>
-    public bool HasClients { get; init; }
+    public Pressure Pressure { get; init; }
 
     /// <summary>How many deliveries of a queue may run without a slot.</summary>
     public int MaxSlow { get; init; } = 1024;

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -11,10 +12,6 @@ namespace ActorPhysics.Entities.Runtime;
 internal sealed class QueueScheduler(string name, DestinationPolicies policies, Action<Attempt, AttemptResult> endAtOnce)
 {
     private const int MaxUnsettled = 256;
-
-    // While clients call, timers and messages take only these parts of their concurrency.
-    private const int TimersBesideClients = 4;
-    private const int MessagesBesideClients = 8;
 
     // The time of day may jump.
     private const ulong LongestWaitMs = 1000;
@@ -79,9 +76,9 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private MonotonicTime Begin(ShardView view, List<Attempt> begun)
     {
         int slots = _throttle.Policy.MostInFlight;
-        if (view.HasClients && OwedQueues.IsOfEntities(name))
+        if (OwedQueues.IsOfEntities(name))
         {
-            slots = Math.Max(1, slots / (name == OwedQueues.Timers ? TimersBesideClients : MessagesBesideClients));
+            slots = name == OwedQueues.Timers ? view.Pressure.SlotsOfTimers(slots) : view.Pressure.SlotsOfMessages(slots);
         }
 
         while (_unsettled < MaxUnsettled && _throttle.InFlight < slots)

@@ -146,7 +146,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused);
         var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
-            HasClients = _runtime.HasClients,
+            Pressure = _node.ClientPressure.At(_node.Loop.Now),
             FailuresOf = term.Services.FailuresOf,
 
             // Deliveries share the node's own connection with its clients.

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
@@ -22,9 +23,6 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
 {
     private const int PageRows = 128;
 
-    // While the node has clients, a pass rests for so many times as long as its last page took.
-    private const int RestPerPage = 4;
-    private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PagePause = TimeSpan.FromMilliseconds(5);
 
     private readonly List<(EntityRow Row, ByteString State)> _page = [];
@@ -47,8 +45,9 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
 
     public void Schedule()
     {
-        TimeSpan rest = Runtime.HasClients && _pageBegan is { } began ? (Runtime.Loop.Now - began) * RestPerPage : TimeSpan.Zero;
-        Runtime.Loop.SetTimer(Runtime.Loop.Now + PagePause + (rest < LongestRest ? rest : LongestRest), this, tag: 0);
+        MonotonicTime now = Runtime.Loop.Now;
+        TimeSpan rest = sweep.Node.ClientPressure.At(now).RestAfterRewrite(now - (_pageBegan ?? now));
+        Runtime.Loop.SetTimer(now + PagePause + rest, this, tag: 0);
     }
 
     /// <summary>The nodes are asked before each page, so that the pass stops when a deployment is rolled back.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
@@ -21,11 +22,16 @@ namespace ActorPhysics.Entities.Calls;
 /// <summary>Sends calls to activations and requests to the machine, and numbers each call so that it takes effect once. Thread-safe.</summary>
 internal sealed class EntityCaller(ActorPhysicsClient client)
 {
+    // An entity is crowded if it has so many open calls, and this part of all that are open.
+    private const int CrowdCalls = 8;
+    private const int CrowdPart = 5;
+
     private readonly ulong _id = client.Options.Runtime.NextId() | 1;
 
     // The open calls of each entity, oldest first. Counted by entity, so that a stuck one makes no other keep its receipts.
     private readonly Dictionary<ByteString, List<ulong>> _open = [];
     private ulong _lastSequence;
+    private int _openCalls;
 
     private readonly ConcurrentDictionary<(ByteString Type, KeyRange Range), ChangeNotifier> _notifiers = [];
 
@@ -190,6 +196,11 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
             List<ulong> open = CollectionsMarshal.GetValueRefOrAddDefault(_open, key, out _) ??= [];
             open.Add(origin.Sequence = ++_lastSequence);
             origin.CompletedThrough = open[0] - 1;
+            _openCalls++;
+            if (open.Count >= CrowdCalls && open.Count * CrowdPart >= _openCalls)
+            {
+                CallWatch.Current?.CrowdedKey = key.ToStringUtf8();
+            }
         }
     }
 
@@ -199,6 +210,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         {
             List<ulong> open = _open[key];
             open.Remove(origin.Sequence);
+            _openCalls--;
             if (open.Count == 0)
             {
                 _open.Remove(key);

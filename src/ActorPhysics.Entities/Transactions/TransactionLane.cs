@@ -1,4 +1,5 @@
 using ActorPhysics.Client;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Protocol.Transactions;
@@ -28,6 +29,16 @@ internal sealed class TransactionLane(EntityCaller caller)
     private bool _isRunning;
 
     public HotKeys HotKeys { get; } = new(caller.Clock);
+
+    /// <summary>The rounds run outside the caller's flow, so admission has to be told of a wait for them. It does not throw.</summary>
+    public static async Task WaitAsync(Task round, Seat seat)
+    {
+        CallWatch? watch = CallWatch.Current;
+        watch?.CrowdedKey = seat.HotKey.ToStringUtf8();
+        watch?.BeginCall();
+        await round.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        watch?.EndCall();
+    }
 
     public void Join(Seat seat)
     {

@@ -200,7 +200,7 @@ internal sealed class TransactionRunner<T>(
         }
 
         Task waited = seat.Outcome.Task.WaitAsync(_deadline.Remaining, Caller.Clock, cancellation);
-        await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await TransactionLane.WaitAsync(waited, seat).ConfigureAwait(false);
         if (!seat.Outcome.Task.IsCompleted)
         {
             EffectWatch.Note(mayHaveTakenEffect: true);

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Handoffs;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Founding;
 using ActorPhysics.Protocol.Line;
@@ -136,7 +137,10 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         // Each piece is proposed as a command, so it must fit into one.
         HandoffSettings settings = node.Options.Handoffs;
         var bounds = new CourierBounds((int)Math.Min(settings.PieceBytes, node.Options.Limits.MaxCommandBytes / 2), settings.MaxBytesPerSecond, settings.MaxParcels);
-        return new HandoffCourier(node.Loop, node.Requests, node.Id, bounds, group => node.Replicas.ActorOf(group)?.Ownership);
+        return new HandoffCourier(node.Loop, node.Requests, node.Id, bounds, group => node.Replicas.ActorOf(group)?.Ownership)
+        {
+            RestAfter = worked => node.ClientPressure.At(node.Loop.Now).RestAfterCopy(worked),
+        };
     }
 
     public sealed class PendingReply(RequestRouter router, Requester requester, GroupId group, RequestToken token) : IOrderAsker

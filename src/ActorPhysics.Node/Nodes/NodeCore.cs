@@ -161,6 +161,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public CapacityMonitor Capacity { get; }
 
+    public ClientPressure ClientPressure { get; } = new();
+
     public LogCache LogCache { get; }
 
     public GroupOrigins Origins { get; }

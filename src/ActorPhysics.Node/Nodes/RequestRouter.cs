@@ -14,6 +14,7 @@ using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;
 
@@ -105,6 +106,12 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
     private void Run(Requester requester, in ClientRequest request, RequestToken token)
     {
+        if (request.Kind == RequestKind.Read && node.ClientPressure.CountsReadsOf(requester.Id, node.Loop.Now)
+            && ReadOperation.TryRead(request.Operation, out ReadOperation read) && EntityRequests.IsLoad(read.Query))
+        {
+            node.ClientPressure.OnAnswer(TimeSpan.Zero, node.Loop.Now);
+        }
+
         if (node.Loops is { IsPaused: false } && NeedsOnlyReplica(request) && node.Replicas.Find(request.Group) is { GroupLoop: { } loop, Actor: not null } group)
         {
             Forward(group, loop, request, token, isNode: requester.Node != default);

@@ -35,6 +35,12 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
     /// <summary>In a space without a config group, every node answers for <see cref="ConfigGroup"/> with this.</summary>
     public Func<SpaceAnswer>? StandInConfig { get; init; }
 
+    /// <summary>Null if the clients pass no admission.</summary>
+    public SimulatedRoute? Route { get; init; }
+
+    /// <inheritdoc cref="SimulatedRoute.RunAsync"/>
+    public Task AdmitAsync(Func<Task> operation) => Route?.RunAsync(operation) ?? operation();
+
     /// <param name="reply">Gets null if the connection breaks after the request was sent.</param>
     public void Ask(SimulatedNode node, in ClientRequest request, Action<ClientReply?> reply)
     {

@@ -66,7 +66,10 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
         request.ReadLevel = drawn.IsQuery ? new ReadLevel(operation.Level) : default;
         try
         {
-            Record(operation, CommandStatus.Applied, await client.GetCore().Submit(request, CancellationToken.None).ConfigureAwait(false), before);
+            Reply<ReadOnlyMemory<byte>> reply = default;
+            await world.Clients.AdmitAsync(async () => reply = await client.GetCore().Submit(request, CancellationToken.None).ConfigureAwait(false))
+                .ConfigureAwait(false);
+            Record(operation, CommandStatus.Applied, reply, before);
         }
         catch (RequestRefusedException refusal) when (refusal is { Outcome: ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge, Reply.Frontier.Group.Value: not 0 })
         {

@@ -71,6 +71,9 @@ public sealed record SpacePlan(
     /// <summary>Whether an operator changes the space's number of replicas under faults.</summary>
     internal bool ChangesReplicaCounts { get; init; }
 
+    /// <summary>Whether a <see cref="Surge"/> comes before the lasting fault.</summary>
+    internal bool HasSurge { get; init; }
+
     /// <summary>Whether a config group of fewer than three founders takes further voters by itself.</summary>
     internal bool AutoGrow { get; init; } = true;
 

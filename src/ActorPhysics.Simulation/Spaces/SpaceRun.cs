@@ -95,6 +95,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         Clients = new ClientNetwork(Cluster, _random)
         {
             IsReliable = plan.HasReliableClients,
+            Route = plan.Outage is null ? null : new SimulatedRoute(Events),
             ConfigGroup = Map is null ? ConfigGroup : new GroupId(uint.MaxValue),
             StandInConfig = Map is null ? null : () => new SpaceAnswer(new SpaceSummary(Space, SpaceSettings, SpaceStage.Serving, Map.Version, Map.Shards.Length), Map),
         };
@@ -120,6 +121,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             _growth,
             plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
             plan.HasArchive ? new ArchiveOperator(this, SeededRandom.For(world.Seed, 170)) : null,
+            plan.HasSurge ? new Surge(this, SeededRandom.For(world.Seed, 192)) : null,
             new MistakenOrders(this, SeededRandom.For(world.Seed, 90)),
         ];
         Parts = [.. parts.OfType<IWorldPart>()];
@@ -367,6 +369,11 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         bool IsCalm() =>
             life.IsServed && driver.IsSound && Replacements?.UnderWay is null && _deployment?.Unfinished is null
             && _counts?.Unfinished is null && _growth?.Unfinished is null;
+        if (Parts.OfType<Surge>().FirstOrDefault() is { } surge && Await(IsCalm, life, Events.Now + Plan.World.LivenessLimit))
+        {
+            surge.Endure(Advance);
+        }
+
         if (Await(IsCalm, life, Events.Now + Plan.World.LivenessLimit))
         {
             outage.Endure(this, driver, _clients, span =>

@@ -28,6 +28,7 @@ public static class WorldSwarm
     private const ulong DeploymentPurpose = 83;
     private const ulong EntitiesPurpose = 84;
     private const ulong CountsPurpose = 153;
+    private const ulong SurgePurpose = 191;
     private const ulong ArchivePurpose = 171;
     private const ulong GrowthPurpose = 155;
     private const ulong SplitsPurpose = 156;
@@ -90,6 +91,7 @@ public static class WorldSwarm
             MinInSync = minInSync,
             HasSecondStreamSpace = random.OneIn(3),
             HasReliableClients = random.OneIn(2),
+            HasSurge = SeededRandom.For(seed, SurgePurpose).OneIn(10),
             Replacements = replacements,
             Backups = DrawBackups(SeededRandom.For(seed, BackupsPurpose)),
             Outage = outage,

@@ -167,6 +167,10 @@ internal static class EntityRequests
 
     public static bool IsRepair(ReadOnlySpan<byte> call) => new ProtoReader(call).Count(EntityCall.RepairFieldNumber) > 0;
 
+    /// <summary>Whether a query reads the state of one of the application's entities.</summary>
+    public static bool IsLoad(ReadOnlySpan<byte> query) =>
+        new ProtoReader(query).Count(EntityRequest.LoadFieldNumber) > 0 && TryGetKey(query, out ReadOnlySpan<byte> key) && !IsInternal(key);
+
     /// <summary>Whether a key or a type names rows that the runtime keeps for itself.</summary>
     public static bool IsInternal(ReadOnlySpan<byte> key) => key is [(byte)'$', ..];
 

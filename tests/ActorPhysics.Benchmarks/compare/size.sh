@@ -229,7 +229,9 @@ start_all
 import 1 $small
 load "warm-up" 64 $small sleep "$WARMUP" >&2
 load "changes at 40 MB" 64 $small sleep "$SECS"
-load "one client beside the import" 1 $small import $((small + 1)) $orders
+beside=$((small + (orders - small) / 20)) # an import yields to clients, so most of it runs alone
+load "one client beside the import" 1 $small import $((small + 1)) $beside
+import $((beside + 1)) $orders
 audit
 load "warm-up" 64 $orders sleep "$SECS" >&2
 load "changes at $MB MB" 64 $orders sleep "$SECS"

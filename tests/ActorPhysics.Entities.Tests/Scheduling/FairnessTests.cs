@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
@@ -131,7 +132,7 @@ public sealed class FairnessTests
     [Fact]
     public void Messages_take_fewer_slots_while_clients_call()
     {
-        _shard.HasClients = true;
+        _shard.Pressure = Pressure.Calling;
         _shard.Commit("hub/a", Sending(Enumerable.Range(0, 9).Select(i => Message($"reader/{i}"))));
 
         Assert.Single(_shard.Plan());

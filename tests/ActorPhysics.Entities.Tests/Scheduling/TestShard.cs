@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
@@ -51,7 +52,7 @@ internal sealed class TestShard : INodeCapacity
 
     public PausedQueues Paused { get; set; } = PausedQueues.None;
 
-    public bool HasClients { get; set; }
+    public Pressure Pressure { get; set; }
 
     /// <summary>Whether the leader is the one under which the work was queued.</summary>
     public bool IsFirstLeader { get; set; } = true;
@@ -156,7 +157,7 @@ internal sealed class TestShard : INodeCapacity
         while (true)
         {
             var now = MonotonicTime.FromMilliseconds((long)_elapsedMs);
-            Scheduler.Plan(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { HasClients = HasClients }, begun);
+            Scheduler.Plan(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { Pressure = Pressure }, begun);
             if (Scheduler.TakeSettlements(MaxCommandBytes) is not { } settlements)
             {
                 return begun;

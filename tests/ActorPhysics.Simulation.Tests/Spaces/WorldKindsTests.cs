@@ -102,6 +102,17 @@ public sealed class WorldKindsTests
         Assert.True(result.Counts.FaultKinds["CausalCall"] > 0);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public void A_surge_is_answered_in_part_and_refused_in_part(bool ofEntities)
+    {
+        SimulationResult result = Run(plan => plan.HasSurge && (plan.Entities is not null) == ofEntities);
+
+        Assert.True(result.Counts.FaultKinds["SurgeAnswered"] > 0 && result.Counts.FaultKinds["SurgeRefused"] > 0);
+    }
+
     /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
     private static SimulationResult Run(Func<SpacePlan, bool> fits, bool withoutFaults = false)
     {

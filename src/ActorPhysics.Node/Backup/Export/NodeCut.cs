@@ -119,7 +119,7 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces, bool positio
             if (applied.Index == replica.Boundaries.Appended)
             {
                 int chunkBytes = Math.Min(MaxChunkBytes, node.Options.Transport.MaxFrameBytes / 2);
-                StateExport? export = positionsOnly ? null : new StateExport(replica, node.Ports, chunkBytes);
+                StateExport? export = positionsOnly ? null : new StateExport(replica, node.Ports, node.ClientPressure, chunkBytes);
                 _captured.Add(replica.Group, new Captured(new LedGroup(replica), applied, export));
             }
             else

@@ -4,6 +4,8 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Requests;
 
@@ -23,18 +25,21 @@ internal sealed class StateExport : IDisposable
 
     private readonly Pipe _pipe;
     private readonly NodePorts _ports;
+    private readonly ClientPressure _pressure;
     private readonly int _maxChunkBytes;
     private readonly string _name;
 
     // Null once the serializing thread owns it.
     private ReplicatedStateCapture? _capture;
     private long _sentBytes;
+    private MonotonicTime? _answeredAt;
     private bool _isReading;
     private Task _read = Task.CompletedTask;
 
-    public StateExport(ReplicaActor replica, NodePorts ports, int maxChunkBytes)
+    public StateExport(ReplicaActor replica, NodePorts ports, ClientPressure pressure, int maxChunkBytes)
     {
         (_pipe, _ports, _maxChunkBytes, _name) = (new Pipe(ports.ExportPipe), ports, maxChunkBytes, replica.Group.ToString());
+        _pressure = pressure;
         try
         {
             _capture = replica.CaptureState();
@@ -116,10 +121,27 @@ internal sealed class StateExport : IDisposable
         }
     }
 
-    private sealed class Reply(StateExport export, int bytes, Action answer) : ILoopWork
+    private sealed class Reply(StateExport export, int bytes, Action answer) : ILoopWork, ITimerTarget
     {
+        /// <summary>The time since the last answer is what both sides have spent on a chunk.</summary>
         public void RunOnLoop()
         {
+            MonotonicTime now = export._ports.Loop.Now;
+            if (bytes > 0 && export._answeredAt is { } last && export._pressure.At(now).RestAfterCopy(now - last) is { Ticks: > 0 } rest)
+            {
+                export._ports.Loop.SetTimer(now + rest, this, tag: 0);
+            }
+            else
+            {
+                Send();
+            }
+        }
+
+        public void TimerFired(TimerHandle timer, ulong tag) => Send();
+
+        private void Send()
+        {
+            export._answeredAt = export._ports.Loop.Now;
             export._isReading = false;
             export._sentBytes += bytes;
             answer();

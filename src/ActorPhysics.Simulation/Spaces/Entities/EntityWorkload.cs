@@ -139,7 +139,7 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
         while (run.MayBegin)
         {
             WorldTime began = run.Events.Now;
-            if (await TryAsync(RoundAsync(client)).ConfigureAwait(false))
+            if (await TryAsync(run.Clients.AdmitAsync(() => RoundAsync(client))).ConfigureAwait(false))
             {
                 (_servedAt, Rounds) = (WorldTime.Max(_servedAt, began), (Rounds.Answered + 1, Rounds.Unknown));
             }

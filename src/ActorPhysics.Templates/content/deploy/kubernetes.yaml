@@ -100,8 +100,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:              # no CPU limit: throttling delays heartbeats
-            requests: { cpu: 1, memory: 1Gi }
-            limits: { memory: 1Gi }
+            requests: { cpu: 1, memory: 2Gi }
+            limits: { memory: 2Gi }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: node-tls, mountPath: /tls/node }

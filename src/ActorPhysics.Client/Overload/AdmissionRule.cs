@@ -1,0 +1,152 @@
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Client.Overload;
+
+/// <summary>
+/// Decides which requests of one route run, wait or are refused. It is pure: requests and time go in, and decisions come out. As in CoDel, a queue
+/// that drains is a burst, and only one that stays beyond the budget is overload. See docs/design/overload.md.
+/// </summary>
+internal sealed class AdmissionRule(RunningLimit limit)
+{
+    public const int MaxWaiting = 16 * 1024;
+
+    public static readonly TimeSpan DefaultBudget = TimeSpan.FromMilliseconds(500);
+
+    // Both have the oldest first.
+    private readonly LinkedList<Ticket> _waiting = [];
+    private readonly LinkedList<Ticket> _running = [];
+
+    // Since when the first in the queue has been overdue, and how long the queue was then.
+    private (MonotonicTime Since, int Length)? _overdue;
+    private MonotonicTime _shedsUntil;
+    private MonotonicTime _judgesFrom;
+
+    public RunningLimit Limit => limit;
+
+    /// <summary>While it is true, <see cref="Decide"/> must also be called at every <see cref="Tick"/>.</summary>
+    public bool HasWaiting => _waiting.Count > 0;
+
+    public TimeSpan Tick => limit.Budget / 10;
+
+    public void Arrive(Ticket ticket, MonotonicTime now)
+    {
+        ticket.Arrived = now;
+        limit.OnArrival();
+        FreeOldPlaces(now);
+        if (!HasWaiting && _running.Count < limit.Value)
+        {
+            Run(ticket, now);
+        }
+        else if (_waiting.Count >= MaxWaiting)
+        {
+            ticket.State = TicketState.Refused;
+        }
+        else
+        {
+            _waiting.AddLast(ticket.Place);
+            limit.OnQueue(now);
+        }
+    }
+
+    /// <summary>The request has ended, or its caller has left the queue. <see cref="Decide"/> must follow.</summary>
+    /// <param name="took">How long it has waited for the cluster; null if that says nothing about the load.</param>
+    /// <param name="isAnswered">False if its caller has left, or its calls have timed out.</param>
+    public void End(Ticket ticket, MonotonicTime now, TimeSpan? took, bool isAnswered)
+    {
+        TimeSpan queued = (ticket.State == TicketState.Running ? ticket.Began : now) - ticket.Arrived;
+        if (!isAnswered && queued > limit.Budget)
+        {
+            limit.OnWaitedInVain();
+        }
+
+        if (ticket.State == TicketState.Running && ticket.Began >= _judgesFrom && took is { } time)
+        {
+            limit.Record(ticket.Began, time, isAnswered, now);
+            limit.Adjust(now, isShedding: now < _shedsUntil);
+        }
+
+        ticket.Place.List?.Remove(ticket.Place);
+        ticket.State = TicketState.Ended;
+    }
+
+    /// <summary>Returns a request whose wait is over, and that now runs or is refused. Call it until it returns null.</summary>
+    public Ticket? Decide(MonotonicTime now)
+    {
+        if (_waiting.First is not { Value: var first })
+        {
+            _overdue = null;
+            return null;
+        }
+
+        FreeOldPlaces(now);
+        limit.OnQueue(now);
+        if (now >= _shedsUntil)
+        {
+            limit.LiftIfSilent(first.Arrived, now);
+        }
+
+        if (IsOverloaded(first, now))
+        {
+            _shedsUntil = now + (limit.Budget * 4);
+            _waiting.RemoveFirst();
+            first.State = TicketState.Refused;
+            return first;
+        }
+
+        if (_running.Count >= limit.Value)
+        {
+            return null;
+        }
+
+        _waiting.RemoveFirst();
+        Run(first, now);
+        return first;
+    }
+
+    /// <summary>The running requests turn out to wait for one hot entity, so they must not count against the others.</summary>
+    public void ForgetRunning(MonotonicTime now)
+    {
+        _running.Clear();
+        _judgesFrom = now;
+    }
+
+    private bool IsOverloaded(Ticket first, MonotonicTime now)
+    {
+        if (now - first.Arrived <= limit.Budget)
+        {
+            _overdue = null;
+            return false;
+        }
+
+        if (now < _shedsUntil)
+        {
+            return true;
+        }
+
+        (MonotonicTime since, int length) = _overdue ??= (now, _waiting.Count);
+        if (!limit.IsProven || now - since < limit.Budget)
+        {
+            return false;
+        }
+
+        _overdue = null;
+        bool drains = _waiting.Last!.Value.Arrived <= since || _waiting.Count < length * 0.9;
+        return !drains;
+    }
+
+    private void Run(Ticket ticket, MonotonicTime now)
+    {
+        ticket.State = TicketState.Running;
+        ticket.Began = now;
+        _running.AddLast(ticket.Place);
+    }
+
+    /// <summary>A request that takes far longer than the others waits for something else, which may be a request in this very queue.</summary>
+    private void FreeOldPlaces(MonotonicTime now)
+    {
+        while (_running.First is { } oldest && now - oldest.Value.Began > limit.LongestHold)
+        {
+            _running.RemoveFirst();
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using ActorPhysics.Client.Overload;
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Client.Tests.Overload;
+
+/// <summary>Routes with admission in front of a cluster that serves one request after another. All times are simulated milliseconds.</summary>
+internal sealed class ModelService
+{
+    private const double PatienceMs = 2000;
+
+    private readonly PriorityQueue<Action, (double, int)> _events = new();
+    private readonly CostlyRoute _costly = new();
+    private int _planned;
+    private double _busyUntil;
+
+    public double Now { get; private set; }
+
+    public Random Random { get; } = new(1);
+
+    private MonotonicTime Time => new((long)(Now * 1000));
+
+    /// <summary>Queues work of about this cost at the cluster, and returns the time until it is done.</summary>
+    public double Work(double cost) => (_busyUntil = Math.Max(_busyUntil, Now) + (cost * (0.5 + Random.NextDouble()))) - Now + 2;
+
+    public void Stall(double from, double until) => At(from, () => _busyUntil = until);
+
+    public Route AddRoute(Func<double> serve, RunningLimit? limit = null)
+    {
+        var route = new Route(new AdmissionRule(limit ?? new RunningLimit(AdmissionRule.DefaultBudget, _costly)), serve);
+        for (double time = 0; time < 60_000; time += route.Rule.Tick.TotalMilliseconds)
+        {
+            At(time, () => Decide(route));
+        }
+
+        return route;
+    }
+
+    /// <summary>Callers who arrive at random whether or not earlier ones were answered, and hang up after two seconds.</summary>
+    public void Offer(Route route, double perSecond, double from, double until)
+    {
+        for (double time = from; time < until; time -= Math.Log(1 - Random.NextDouble()) * 1000 / perSecond)
+        {
+            At(time, () => Ask(route, PatienceMs, then: null));
+        }
+    }
+
+    /// <summary>Patient callers, each of whom asks again after its answer.</summary>
+    public void Repeat(Route route, int clients, double from, double until)
+    {
+        for (int i = 0; i < clients; i++)
+        {
+            At(from, AskOnce);
+        }
+
+        void AskOnce() => Ask(route, double.MaxValue, Now < until ? AskOnce : null);
+    }
+
+    public void Run()
+    {
+        while (_events.TryDequeue(out Action? happen, out (double Time, int) due))
+        {
+            Now = due.Time;
+            happen();
+        }
+    }
+
+    private void At(double time, Action happen) => _events.Enqueue(happen, (time, _planned++));
+
+    private void Ask(Route route, double patience, Action? then)
+    {
+        double asked = Now;
+        var ticket = new Ticket();
+        ticket.Decided = Begin;
+        route.Rule.Arrive(ticket, Time);
+        if (ticket.State != TicketState.Waiting)
+        {
+            Begin();
+        }
+
+        void Begin()
+        {
+            double queued = Now - asked;
+            double left = Math.Max(0, patience - queued);
+            bool isRefused = ticket.State == TicketState.Refused;
+            double took = isRefused || left == 0 ? 0 : Math.Min(route.Serve(), left);
+            At(Now + took, () =>
+            {
+                route.Results.Add(new Result(asked, queued, Now - asked, isRefused, IsAnswered: !isRefused && took < left));
+                route.Rule.End(ticket, Time, TimeSpan.FromMilliseconds(took), isAnswered: took < left);
+                Decide(route);
+                then?.Invoke();
+            });
+        }
+    }
+
+    private void Decide(Route route)
+    {
+        while (route.Rule.Decide(Time) is { } ticket)
+        {
+            ticket.Decided!();
+        }
+    }
+
+    public sealed record Result(double Asked, double Queued, double Took, bool IsRefused, bool IsAnswered);
+
+    public sealed record Route(AdmissionRule Rule, Func<double> Serve)
+    {
+        public List<Result> Results { get; } = [];
+
+        public int Refused => Results.Count(each => each.IsRefused);
+
+        /// <summary>The times of the requests that were made in this period and answered.</summary>
+        public double[] Answered(double from, double until) =>
+            [.. Results.Where(each => each.IsAnswered && each.Asked >= from && each.Asked < until).Select(each => each.Took)];
+    }
+}

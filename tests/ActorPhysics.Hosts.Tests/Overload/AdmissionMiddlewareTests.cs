@@ -1,0 +1,143 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Client.Overload;
+using ActorPhysics.Client.Tests.Fakes;
+using ActorPhysics.Http;
+using ActorPhysics.Http.Overload;
+using ActorPhysics.Testing;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorPhysics.Hosts.Tests.Overload;
+
+/// <summary>The endpoints here run until the test ends them, and the clock stands still unless the test moves it.</summary>
+public sealed class AdmissionMiddlewareTests
+{
+    private const int Many = 200;
+
+    private static readonly TimeSpan Budget = TimeSpan.FromMilliseconds(500);
+
+    private readonly ManualClock _clock = new();
+    private readonly ConcurrentDictionary<HttpContext, (CallWatch Calls, TaskCompletionSource End)> _begun = [];
+    private readonly AdmissionMiddleware _middleware;
+    private Endpoint? _endpoint = new(requestDelegate: null, EndpointMetadataCollection.Empty, "route");
+
+    public AdmissionMiddlewareTests() =>
+        _middleware = new(http => _begun.GetOrAdd(http, (CallWatch.Current!, new TaskCompletionSource())).End.Task, Budget, _clock);
+
+    [Theory]
+    [InlineData("path")]
+    [InlineData("query")]
+    [InlineData("body")]
+    public async Task A_hot_entity_is_refused_before_its_endpoint_runs_and_the_others_pass(string place)
+    {
+        await HeatAsync(place);
+        Request[] early = SendMany("hot", place);
+        await PassBudgetAsync();
+        _clock.Advance(TimeSpan.FromMilliseconds(1));
+        SendMany("hot", place);
+        _clock.Advance(Budget * 1.1);
+        await early[^1].Ended.WaitAsync(Eventually.Patience);
+        SendMany("hot", place);
+        Request other = Send("hotel", place);
+
+        HttpResponse refusal = early[^1].Http.Response;
+        Assert.False(HasBegun(early[^1]));
+        Assert.Equal("503 1 application/problem+json", $"{refusal.StatusCode} {refusal.Headers.RetryAfter} {refusal.ContentType}");
+        Assert.False(JsonElement.Parse(((MemoryStream)refusal.Body).ToArray()).GetProperty("mayHaveTakenEffect").GetBoolean());
+        Assert.True(HasBegun(other));
+        Assert.Equal(place == "body" ? "hotel" : "", (await other.Http.Request.ReadFromJsonAsync<string[]>(CancellationToken.None))![0]);
+    }
+
+    [Fact]
+    public async Task A_request_whose_caller_has_left_is_not_begun()
+    {
+        using var caller = new CancellationTokenSource();
+        await HeatAsync("path");
+        SendMany("hot");
+        Request waiting = Send("hot", left: caller.Token);
+        await caller.CancelAsync();
+        Request late = Send("other", left: caller.Token);
+
+        Assert.False(HasBegun(late));
+        await waiting.Ended.WaitAsync(Eventually.Patience);
+        Assert.False(HasBegun(waiting));
+    }
+
+    [Theory]
+    [InlineData("calls", true)]
+    [InlineData("calls before routing", true)]
+    [InlineData("marked", true)]
+    [InlineData("no calls", false)]
+    [InlineData("calls in a stream", false)]
+    [InlineData("calls of a probe", false)]
+    public async Task Only_routes_that_wait_for_the_cluster_get_a_limit(string route, bool isLimited)
+    {
+        object[] metadata = route is "marked" or "calls of a probe" ? [new AdmissionMetadata(route == "marked")] : [];
+        _endpoint = route == "calls before routing" ? null : new Endpoint(requestDelegate: null, new(metadata), route);
+        for (int round = 0; round < 2; round++)
+        {
+            Request[] requests = SendMany("any");
+            foreach (Request request in requests.Where(_ => route.StartsWith("calls", StringComparison.Ordinal)))
+            {
+                _begun[request.Http].Calls.BeginCall();
+            }
+
+            _clock.Advance(Budget * 4);
+            foreach (Request request in requests)
+            {
+                request.Http.Response.StatusCode = StatusCodes.Status504GatewayTimeout;
+                request.Http.Response.ContentType = route == "calls in a stream" ? "text/event-stream" : null;
+                await EndAsync(request);
+            }
+        }
+
+        Assert.Equal(isLimited, !SendMany("any").All(HasBegun));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(-5)]
+    [InlineData(61_000)]
+    public void A_budget_out_of_range_is_refused(int milliseconds) => Assert.Throws<ArgumentOutOfRangeException>(
+        "WaitBudget", () => new EntityHttpOptions { WaitBudget = TimeSpan.FromMilliseconds(milliseconds) });
+
+    private bool HasBegun(Request request) => _begun.ContainsKey(request.Http);
+
+    private Task HeatAsync(string place)
+    {
+        Request first = Send("hot", place);
+        _begun[first.Http].Calls.BeginCall();
+        _begun[first.Http].Calls.CrowdedKey = "wallet/hot";
+        _clock.Advance(Budget);
+        return EndAsync(first);
+    }
+
+    private Task EndAsync(Request request)
+    {
+        _begun[request.Http].End.SetResult();
+        return request.Ended;
+    }
+
+    private Task PassBudgetAsync()
+    {
+        _clock.Advance(Budget * 1.1);
+        return Eventually.HoldsAsync(() => Task.FromResult(_clock.HasTimerIn(Budget / 10)));
+    }
+
+    private Request[] SendMany(string id, string place = "path") => [.. Enumerable.Range(0, Many).Select(_ => Send(id, place))];
+
+    private Request Send(string id, string place = "path", CancellationToken left = default)
+    {
+        var http = new DefaultHttpContext { RequestAborted = left };
+        http.SetEndpoint(_endpoint);
+        http.Request.RouteValues["id"] = place == "path" ? id : null;
+        http.Request.QueryString = place == "query" ? QueryString.Create("account", id) : default;
+        http.Request.ContentType = "application/json";
+        http.Request.Body = new MemoryStream(Encoding.UTF8.GetBytes($"[\"{(place == "body" ? id : "")}\"]"));
+        http.Response.Body = new MemoryStream();
+        return new Request(http, _middleware.InvokeAsync(http));
+    }
+
+    private sealed record Request(HttpContext Http, Task Ended);
+}
