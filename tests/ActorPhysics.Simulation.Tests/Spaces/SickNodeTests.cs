@@ -6,7 +6,6 @@ using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
-using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Wire.Requests;
 
