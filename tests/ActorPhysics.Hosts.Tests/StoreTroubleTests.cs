@@ -38,7 +38,7 @@ public sealed class StoreTroubleTests
         using (new WriteStall(database))
         {
             writes = FillAsync(stalled);
-            await HostCluster.UntilAsync(() => Task.FromResult(writes.IsCompleted || store.Stalls.WaitingSince is not null));
+            await HostCluster.UntilAsync(() => AskAsync(cluster, First, replica => writes.IsCompleted || replica.Waits.Sample().Apply > 1));
             await FillAsync(new KvClient(await cluster.ConnectAsync(), Other));
             await HostCluster.UntilAsync(() => AskAsync(cluster, Other, replica => replica.Boundaries.SnapshotThrough > LogIndex.Zero));
             Assert.False(writes.IsCompleted);

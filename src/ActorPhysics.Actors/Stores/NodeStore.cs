@@ -36,8 +36,6 @@ internal sealed class NodeStore(string folder, long memoryBytes, StorePorts port
 
     public StoreFiles Files => Ports.Files;
 
-    public StalledWrites Stalls { get; } = new();
-
     public string Folder { get; } = Path.GetFullPath(folder);
 
     public long CacheBytes => memoryBytes / 2;

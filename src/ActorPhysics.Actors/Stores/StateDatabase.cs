@@ -143,7 +143,7 @@ internal sealed class StateDatabase : IDisposable
 
     /// <summary>A failure shows at the next use of the database.</summary>
     private void AwaitOffLoop(DeferredWork work, IEventLoop loop, ILoopWork then) =>
-        _node.Ports.Writers.Start(new BlockingJob(() => _node.Stalls.Run(work.Finish), _ => then.RunOnLoop()), loop);
+        _node.Ports.Writers.Start(new BlockingJob(work.Finish, _ => then.RunOnLoop()), loop);
 
     private DeferredWork Defer(Action work) => _deferred = new DeferredWork(_deferred, work);
 
@@ -161,7 +161,7 @@ internal sealed class StateDatabase : IDisposable
 
     private void WriteBlocking(Action write)
     {
-        if (StoreFiles.Attempt(() => _node.Stalls.Run(write)) is { } failure)
+        if (StoreFiles.Attempt(write) is { } failure)
         {
             throw Fail(failure);
         }

@@ -45,17 +45,18 @@ public sealed class WriteStallTests : IDisposable
     {
         const int Mebibyte = 1024 * 1024;
         const int Values = 36;
+        long mostWaitingBytes = (_replica.Node.LogBytesPerSnapshot / 2) + (32 * Mebibyte);
         Task step;
         using (new WriteStall(_replica.Database))
         {
             await WithoutBlocking(() => Change(seed: 1));
             step = Task.Run(() => Enumerable.Range(0, Values).ToList().ForEach(key => _replica.Store.Put([(byte)key], new byte[Mebibyte])));
-            await Eventually.HoldsAsync(() => Task.FromResult(step.IsCompleted || _replica.Node.Stalls.WaitingSince is not null));
+            await Eventually.HoldsAsync(() => Task.FromResult(step.IsCompleted || _replica.Store.WaitingBytes >= mostWaitingBytes));
             Assert.InRange(_replica.Store.WaitingBytes, 1, Values * Mebibyte);
         }
 
         await step;
-        Assert.Null(_replica.Node.Stalls.WaitingSince);
+        Assert.InRange(_replica.Store.WaitingBytes, 0, mostWaitingBytes);
         Assert.Equal(_model.Count + Values, _replica.Store.Count);
     }
 
