@@ -79,7 +79,7 @@ internal sealed class WalRepair(ExtendedActorSystem system, PhysicsSettings sett
                 system.Log.Warning("{0} Its repair waits, because {1}", loss, reason);
             }
 
-            Task.WaitAny([system.WhenTerminated], PauseMs);
+            Task.WaitAny([system.WhenTerminated], PauseMs, CancellationToken.None);
         }
     }
 

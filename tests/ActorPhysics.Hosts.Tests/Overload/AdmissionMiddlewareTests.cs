@@ -60,7 +60,7 @@ public sealed class AdmissionMiddlewareTests
         Request late = Send("other", left: caller.Token);
 
         Assert.False(HasBegun(late));
-        await waiting.Ended.WaitAsync(Eventually.Patience);
+        await waiting.Ended.WaitAsync(Eventually.Patience, CancellationToken.None);
         Assert.False(HasBegun(waiting));
     }
 

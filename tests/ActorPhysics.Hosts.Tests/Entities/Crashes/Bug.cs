@@ -20,7 +20,7 @@ internal static class Bug
 
     private static Harm Harm => HarmFile is null ? Harm.None : Enum.Parse<Harm>(File.ReadAllText(HarmFile));
 
-    public static async Task<int> MeetAsync()
+    public static async Task<int> MeetLaterAsync()
     {
         await Task.Yield();
         int result = Meet();

@@ -56,7 +56,7 @@ public sealed class Catalog : Entity<CatalogState>
         }
     }
 
-    public async Task HandleAsync(Rebuild _) => State.Done += await Bug.MeetAsync();
+    public async Task HandleAsync(Rebuild _) => State.Done += await Bug.MeetLaterAsync();
 
     public void Handle(Answer<Publish, int> answer) => State.Done += answer.Reply;
 

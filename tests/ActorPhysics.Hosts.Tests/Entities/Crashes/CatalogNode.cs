@@ -34,7 +34,7 @@ internal static class CatalogNode
         Environment.Exit(0);
     }
 
-    public static void AddFunction(EffectDeliverers effects) => effects.AddService<Publish, int>("press", (_, _, _) => Bug.MeetAsync());
+    public static void AddFunction(EffectDeliverers effects) => effects.AddService<Publish, int>("press", (_, _, _) => Bug.MeetLaterAsync());
 
     private static async Task<EntityClient> StartStandaloneAsync(string settings, Action<StateMachineRegistry> register)
     {
@@ -70,7 +70,7 @@ internal static class CatalogNode
             try
             {
                 await entities.Events<Planned>(Catalog.Name).ConsumeAsync("index", async (planned, token) =>
-                    await entities.Get<Catalog>(planned.Id).AskAsync(new Count(await Bug.MeetAsync()), idempotencyKey: "once", token));
+                    await entities.Get<Catalog>(planned.Id).AskAsync(new Count(await Bug.MeetLaterAsync()), idempotencyKey: "once", token));
             }
             catch (RequestException failure)
             {
