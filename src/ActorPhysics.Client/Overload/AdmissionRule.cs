@@ -20,6 +20,7 @@ internal sealed class AdmissionRule(RunningLimit limit)
     private (MonotonicTime Since, int Length)? _overdue;
     private MonotonicTime _shedsUntil;
     private MonotonicTime _judgesFrom;
+    private long _begun;
 
     public RunningLimit Limit => limit;
 
@@ -31,6 +32,7 @@ internal sealed class AdmissionRule(RunningLimit limit)
     public void Arrive(Ticket ticket, MonotonicTime now)
     {
         ticket.Arrived = now;
+        ticket.BegunBefore = _begun;
         limit.OnArrival();
         FreeOldPlaces(now);
         if (!HasWaiting && _running.Count < limit.Value)
@@ -112,10 +114,13 @@ internal sealed class AdmissionRule(RunningLimit limit)
 
     private bool IsOverloaded(Ticket first, MonotonicTime now)
     {
-        if (now - first.Arrived <= limit.Budget)
+        TimeSpan waited = now - first.Arrived;
+        if (waited <= limit.Budget)
         {
             _overdue = null;
-            return false;
+
+            // At the present rate the queue holds more than a budget of work. An earlier refusal then shortens the wait of those that run.
+            return now < _shedsUntil && waited > limit.Budget / 2 && _waiting.Count > (_begun - first.BegunBefore) * (limit.Budget / waited);
         }
 
         if (now < _shedsUntil)
@@ -138,6 +143,7 @@ internal sealed class AdmissionRule(RunningLimit limit)
     {
         ticket.State = TicketState.Running;
         ticket.Began = now;
+        _begun++;
         _running.AddLast(ticket.Place);
     }
 

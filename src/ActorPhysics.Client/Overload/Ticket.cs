@@ -21,6 +21,9 @@ internal sealed class Ticket
 
     public MonotonicTime Began { get; set; }
 
+    /// <summary>How many requests of its route had begun when it arrived.</summary>
+    public long BegunBefore { get; set; }
+
     /// <summary>Among the waiting requests, or among those that count against the limit.</summary>
     public LinkedListNode<Ticket> Place { get; }
 

@@ -32,6 +32,18 @@ public sealed class AdmissionRuleTests
     }
 
     [Fact]
+    public void At_twice_the_capacity_requests_wait_half_the_budget_and_steady_clients_get_all_of_it_again()
+    {
+        Route route = Warm(() => _service.Work(1));
+        _service.Offer(route, 2000, 2000, 15_000);
+        _service.Repeat(route, 450, 15_000, 25_000);
+        _service.Run();
+
+        Assert.InRange(route.Results.Where(each => each is { Asked: > 8000 and < 14_000, IsAnswered: true }).Average(each => each.Queued), 200, 300);
+        Assert.DoesNotContain(route.Results, each => each is { Asked: > 18_000, IsAnswered: false });
+    }
+
+    [Fact]
     public void A_service_that_starts_in_a_surge_recovers_while_it_lasts()
     {
         Route route = _service.AddRoute(() => _service.Work(1));
