@@ -1,3 +1,4 @@
+using System.Text.Json;
 using NodaTime;
 using NodaTime.Serialization.SystemTextJson;
 using Vogen;
@@ -27,6 +28,27 @@ public sealed class LibraryTypeTests
     [Fact]
     public void A_value_object_that_was_never_set_stays_unset() =>
         Assert.False(Copy<Closed<CustomerId>>(state => state.Changes++).Value.IsInitialized());
+
+    [Fact]
+    public void A_JsonElement_comes_back_set_or_unset()
+    {
+        var tea = JsonElement.Parse("""{"query":"tea"}""");
+        string unset = After<Closed<JsonElement>>(state => state.Changes++);
+        string set = After<Closed<JsonElement>>(state => state.Set(tea), unset);
+        string cleared = After<Closed<JsonElement>>(state => state.Set(default), set);
+
+        Assert.Equal(JsonValueKind.Undefined, Read<Closed<JsonElement>>(unset).Value.ValueKind);
+        Assert.Equal(tea.GetRawText(), Read<Closed<JsonElement>>(set).Value.GetRawText());
+        Assert.Equal(tea.GetRawText(), Copy<Open<JsonElement>>(state => state.Value = tea).Value.GetRawText());
+        Assert.Equal(JsonValueKind.Undefined, Read<Closed<JsonElement>>(cleared).Value.ValueKind);
+    }
+
+    [Fact]
+    public void An_unset_JsonElement_that_would_come_back_otherwise_is_refused_by_name()
+    {
+        Assert.Matches("Value.*default JsonElement", Refusal(() => After<Open<JsonElement[]>>(state => state.Value = [default])));
+        Assert.Contains("Arguments", Refusal(() => After<Tool>(state => state.Arguments = default)));
+    }
 
     [Fact]
     public void A_Ulid_comes_back()
@@ -66,6 +88,11 @@ public sealed class LibraryTypeTests
         Assert.Equal(value, Read<Open<T>>(open).Value);
         Assert.Equal(value, Read<Closed<T>>(open).Value);
         Assert.Equal(value, Copy<Closed<T>>(state => state.Set(value)).Value);
+    }
+
+    public sealed class Tool
+    {
+        public JsonElement Arguments { get; set; } = JsonElement.Parse("{}");
     }
 
     public sealed class Meeting

@@ -207,6 +207,13 @@ internal sealed class StoredObject : StoredType
 
     private static void WriteMember(Utf8JsonWriter writer, StoredProperty property, object? value, WriteContext context)
     {
+        if (value is JsonElement { ValueKind: JsonValueKind.Undefined })
+        {
+            // It has no JSON. A missing member stays unset, unless an initializer sets it, which the check finds.
+            context.NeedsCheck = true;
+            return;
+        }
+
         if (value is null && context.Role == JsonRole.Request && !property.Member.Contract.IsGetNullable && !property.MayBeUnset)
         {
             throw new JsonException("It is null, and its type is not nullable.");

@@ -22,6 +22,10 @@ internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
         {
             writer.WriteNullValue();
         }
+        else if (value is JsonElement { ValueKind: JsonValueKind.Undefined })
+        {
+            throw new JsonException("It is a default JsonElement. Declare it as JsonElement? and use null.");
+        }
         else if ((IsText || IsFloat) && ScalarConverters.NeedsExtension(value))
         {
             context.IsExtended = true;
