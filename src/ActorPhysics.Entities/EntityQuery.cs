@@ -66,10 +66,10 @@ public sealed class EntityQuery<TState>
         return await NewReader(union).ReadPageAsync(after, limit, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Yields each match with its id, in the query's order. The client's timeout applies to each batch, not to the whole.</summary>
+    /// <summary>Yields each match once with its id, in the query's order. The client's timeout applies to each batch, not to the whole.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync(CancellationToken cancellation = default) =>
-        NewReader(Plan()).ReadAllAsync(cancellation);
+        NewReader(Plan(prefersFixedPlaces: true)).ReadAllAsync(cancellation);
 
     /// <summary>Counts the matches, at a cost that follows their number. It reads no state where the rows of ordered indexes suffice.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
@@ -78,7 +78,7 @@ public sealed class EntityQuery<TState>
         QueryUnion union = Plan();
         if (_scan is not null || union.FindCountableRanges() is not { } ranges)
         {
-            return await NewReader(union).ReadAllAsync(cancellation).LongCountAsync(cancellation).ConfigureAwait(false);
+            return await ReadAllAsync(cancellation).LongCountAsync(cancellation).ConfigureAwait(false);
         }
 
         OrderedSearch search = await _states.NewSearchAsync(_states.NewGate(), cancellation).ConfigureAwait(false);
@@ -145,5 +145,6 @@ public sealed class EntityQuery<TState>
 
     private QueryReader<TState> NewReader(QueryUnion union) => new(_states, union, _scan, _states.NewGate());
 
-    private QueryUnion Plan() => new QueryPlanner(_states.Type, _order, _isDescending, mayScan: _scan is not null).Plan(_filter);
+    private QueryUnion Plan(bool prefersFixedPlaces = false) =>
+        new QueryPlanner(_states.Type, _order, _isDescending, mayScan: _scan is not null) { PrefersFixedPlaces = prefersFixedPlaces }.Plan(_filter);
 }

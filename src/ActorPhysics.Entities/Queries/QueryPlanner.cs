@@ -10,6 +10,9 @@ namespace ActorPhysics.Entities.Queries;
 /// <param name="order">A member; null for any order.</param>
 internal sealed class QueryPlanner(EntityType type, string? order, bool isDescending, bool mayScan)
 {
+    /// <summary>Whether to avoid an index in which a match moves when a member changes that the query does not name.</summary>
+    public bool PrefersFixedPlaces { get; init; }
+
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public QueryUnion Plan(Filter filter)
     {
@@ -74,7 +77,7 @@ internal sealed class QueryPlanner(EntityType type, string? order, bool isDescen
 
     /// <summary>An ordered index goes first, because it counts without states, and released programs get their order and tokens from it.</summary>
     private StateIndex? FindPlainIndex(Condition condition) => condition is { Comparison: Comparison.Equal or Comparison.HasItem, Value: not null }
-        && !Array.Exists(type.OrderedIndexes, index => index.Members[0].Name == condition.Member)
+        && !Array.Exists(type.OrderedIndexes, index => index.Members[0].Name == condition.Member && (!PrefersFixedPlaces || index.Members is [_]))
             ? Array.Find(type.Indexes, index => index.Name == condition.Member)
             : null;
 }

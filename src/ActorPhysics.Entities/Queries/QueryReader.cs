@@ -1,4 +1,6 @@
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Wire.Machines;
@@ -41,6 +43,9 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
     {
         _examined = 0;
         _matched = 0;
+
+        // An entity that changes may move ahead of the reader. A hash takes less memory than its id.
+        HashSet<UInt128>? yielded = union.InOrderOfIds is null ? [] : null;
         await foreach (QueryBatch batch in ReadBatchesAsync(ByteString.Empty, FirstStreamRows, shared: null, cancellation).ConfigureAwait(false))
         {
             var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
@@ -48,7 +53,10 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
             foreach (KeyValuePair<string, TState> item in items)
             {
                 cancellation.ThrowIfCancellationRequested();
-                yield return item;
+                if (yielded?.Add(XxHash128.HashToUInt128(MemoryMarshal.AsBytes(item.Key.AsSpan()))) != false)
+                {
+                    yield return item;
+                }
             }
         }
     }
