@@ -1,29 +1,53 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Tells the cluster of one schedule that this node has registered, until that has succeeded. It runs on the node loop.</summary>
+/// <summary>
+/// Tells the cluster of one schedule that this node has registered: at its start, and whenever it begins to lead the schedule's shard. It runs on
+/// the node loop.
+/// </summary>
 internal sealed class ScheduleDeclaration(NodeCore node, EntityRuntime runtime, string name, Schedule times) : ITimerTarget
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
-    private readonly DeclareSchedule _request = new(times.Cron, times.TimeZone, runtime.Services.Time.GetUtcNow());
+    private DeclareSchedule _request = new(times.Cron, times.TimeZone, runtime.Services.Time.GetUtcNow());
     private Task<Exception?>? _attempt;
+    private (GroupId, LeaderEpoch)? _term;
 
     public string Name => name;
 
     public bool IsDone { get; private set; }
 
+    private EntityType Type => runtime.Types.Require(typeof(ScheduleEntity));
+
+    private ByteString Key => field ??= Type.KeyOf(name);
+
     public void Start() => WakeAfter(TimeSpan.Zero);
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
+        if (_attempt is null && BeginsToLead() && IsDone)
+        {
+            _request = _request with { Since = runtime.Services.Time.GetUtcNow() };
+            IsDone = false;
+        }
+
+        if (IsDone)
+        {
+            WakeAfter(RetryPause);
+            return;
+        }
+
         _attempt ??= AttemptAsync();
         if (!_attempt.IsCompleted)
         {
@@ -37,9 +61,21 @@ internal sealed class ScheduleDeclaration(NodeCore node, EntityRuntime runtime, 
         }
         else
         {
+            _attempt = null;
             IsDone = true;
+            WakeAfter(RetryPause);
         }
     }
+
+    private bool BeginsToLead()
+    {
+        (GroupId, LeaderEpoch)? before = _term;
+        _term = node.Leaders.FirstOrDefault(HoldsSchedule) is { } leader ? (leader.Group, leader.Epoch) : null;
+        return _term is not null && _term != before;
+    }
+
+    private bool HoldsSchedule(ReplicaActor replica) =>
+        replica is { KeepsState: true, Engine.State.Machine: EntityMachine, Ownership: { } ownership } && ownership.Owns(Key.Span);
 
     private void WakeAfter(TimeSpan time) => node.Loop.SetTimer(node.Loop.Now + time, this, tag: 0);
 
@@ -47,10 +83,8 @@ internal sealed class ScheduleDeclaration(NodeCore node, EntityRuntime runtime, 
     {
         try
         {
-            EntityType type = runtime.Types.Require(typeof(ScheduleEntity));
-            Message message = type.HandlerOf(_request).Encode(_request);
-            CallReply reply =
-                await runtime.Caller.CallAsync(type.KeyOf(name), message, new Origin(), Timeout, CancellationToken.None).ConfigureAwait(false);
+            Message message = Type.HandlerOf(_request).Encode(_request);
+            CallReply reply = await runtime.Caller.CallAsync(Key, message, new Origin(), Timeout, CancellationToken.None).ConfigureAwait(false);
             reply.Unwrap(codec: null);
             return null;
         }

@@ -1,10 +1,11 @@
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Protos.Entities;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Schedules;
 
-/// <param name="Since">When the declaring node started. A new schedule counts from then, however long the cluster takes to form.</param>
+/// <param name="Since">When the declaring node started, or began to lead. New times count from then, however long the call takes.</param>
 internal sealed record DeclareSchedule(string Cron, string TimeZone, DateTimeOffset Since);
 
 internal sealed record ScheduleDue;
@@ -20,7 +21,7 @@ internal sealed class ScheduleState
 }
 
 /// <summary>One declared schedule, with its name as the id. See docs/design/processes.md.</summary>
-internal sealed class ScheduleEntity : Entity<ScheduleState>
+internal sealed partial class ScheduleEntity : Entity<ScheduleState>
 {
     public const string TypeName = "actorphysics.schedule";
 
@@ -32,31 +33,22 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
     /// <summary>The first time that has come and has had no message; null if there is none.</summary>
     private DateTimeOffset? FirstOwed => Calendar.FindNext(Times, State.DoneThrough) is { } next && next <= Now ? next : null;
 
-    public void Handle(DeclareSchedule declared)
+    private DeclaredSchedule? Declared => Context.Type.Types.Schedules.GetValueOrDefault(Id);
+
+    /// <summary>The leader's build makes the messages, so its times count, whichever node declares.</summary>
+    public void Handle(DeclareSchedule request)
     {
-        if ((State.Cron, State.TimeZone) == (declared.Cron, declared.TimeZone))
-        {
-            return;
-        }
-
-        if (Exists && FirstOwed < declared.Since)
-        {
-            throw new RefusedException("The schedule has yet to send what an outage has delayed.");
-        }
-
-        DateTimeOffset since = declared.Since < Now ? declared.Since : Now;
-        State.Cron = declared.Cron;
-        State.TimeZone = declared.TimeZone;
-        State.DoneThrough = since > State.DoneThrough ? since : State.DoneThrough;
-        SetCronTimer(NextTimer, State.Cron, State.TimeZone, new ScheduleDue());
-        ContinueIfOwing();
+        var requested = new Schedule { Cron = request.Cron, TimeZone = request.TimeZone };
+        Schedule times = Declared?.Times ?? requested;
+        Adopt(times, since: times.Equals(requested) && request.Since < Now ? request.Since : Now);
     }
 
     public void Handle(ScheduleDue _)
     {
-        DeclaredSchedule declared = Context.Type.Types.Schedules.GetValueOrDefault(Id) ?? throw new EntityException(
+        DeclaredSchedule declared = Declared ?? throw new EntityException(
             EntityFailure.UnknownRequest,
             $"This build has no such schedule. If it is gone for good, run 'actorphysics entities delete {TypeName} {Id}'.");
+        Adopt(declared.Times, since: Now);
 
         // A clock that was far ahead must not silence the schedule until the true time gets there.
         bool wasAhead = State.DoneThrough > Now + TimeSpan.FromMilliseconds((long)(2 * ClockSkew.MaxMs));
@@ -69,6 +61,35 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
         TimeZoneInfo zone = TimeZoneInfo.FindSystemTimeZoneById(State.TimeZone);
         (string id, object message) = declared.Create(TimeZoneInfo.ConvertTime(State.DoneThrough, zone));
         Context.Send(declared.Receiver, id, message);
+        ContinueIfOwing();
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The schedule '{Name}' has new times, and had not sent the message of {Missed:u}. Only its new times since then get one")]
+    private static partial void TimeReplaced(ILogger logger, string name, DateTimeOffset missed);
+
+    private void Adopt(Schedule times, DateTimeOffset since)
+    {
+        if (times.Equals(Times))
+        {
+            return;
+        }
+
+        // No build is here to make the message of a missed time, so the new times take over from it.
+        if (Exists && FirstOwed is { } missed)
+        {
+            since = missed <= since ? missed.AddMilliseconds(-1) : since;
+            if (Context.Logger is { } logger)
+            {
+                TimeReplaced(logger, Id, missed);
+            }
+        }
+
+        State.Cron = times.Cron;
+        State.TimeZone = times.TimeZone;
+        State.DoneThrough = since > State.DoneThrough ? since : State.DoneThrough;
+        SetCronTimer(NextTimer, State.Cron, State.TimeZone, new ScheduleDue());
         ContinueIfOwing();
     }
 
