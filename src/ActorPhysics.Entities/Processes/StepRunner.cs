@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using ActorPhysics.Entities.Types;
@@ -42,8 +41,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         }
         else if (FindAwaited() is { } wait)
         {
-            StepMethod step = type.FindStep(wait.Then, message.Name) ?? throw Missing($"step {wait.Then}({message.Name})");
-            RunSteps(step, step.Answer == handler ? request : step.Answer!.Decode(message));
+            OnAnswer(wait, handler, request);
         }
         else if (handler.HasMethod)
         {
@@ -81,22 +79,45 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         ? Array.Find(_waits, wait => wait.Kind == StoredWait.Answer && wait.Subject == tag)
         : null;
 
+    private void OnAnswer(StoredWait wait, Handler handler, object request)
+    {
+        if (_waits.Contains(StoredWait.Unchecked) && FindMetOrMissing() is { } earlier)
+        {
+            throw Lacks(earlier)
+                ? Missing($"condition {earlier.Subject}")
+                : new EntityException(EntityFailure.UnknownRequest, $"The answer waits for the step {earlier.Then}, whose condition held first.");
+        }
+
+        if (type.FindStep(wait.Then, message.Name) is { } step)
+        {
+            RunSteps(step, step.Answer == handler ? request : step.Answer!.Decode(message));
+            return;
+        }
+
+        // A failure would commit nothing, and leave the other waits to win later.
+        StoreWaits(_waits is [_] ? throw Missing($"step {wait.Then}({message.Name})") : [wait]);
+        context.CancelTimer(DelayTimer);
+        context.Outcome.Sends.Add(new Send { Entity = context.Type.KeyOf(context.Id), Message = message });
+    }
+
     private void OnTimer(StepDue due)
     {
-        StepMethod? next = FindMet(out string? missing);
-        if (missing is not null)
-        {
-            throw Missing(missing);
-        }
+        StoredWait? met = FindMetOrMissing();
 
-        if (next is null && due.EndsDelay && Array.Find(_waits, IsDelay) is { } delay)
+        // A missing condition was false after the last handler, unless that one could not check it.
+        bool isDelayFirst = due.EndsDelay && (met is null || (Lacks(met) && !_waits.Contains(StoredWait.Unchecked)));
+        switch (isDelayFirst ? Array.Find(_waits, IsDelay) : met)
         {
-            next = type.FindStep(delay.Then) ?? throw Missing($"step {delay.Then}");
-        }
-
-        if (next is not null)
-        {
-            RunSteps(next, answer: null);
+            case null:
+                StoreWaits([.. _waits.Where(static wait => wait != StoredWait.Unchecked)]);
+                break;
+            case var condition when Lacks(condition):
+                throw Missing($"condition {condition.Subject}");
+            case var delay when IsDelay(delay) && _waits is [_] && type.FindStep(delay.Then) is null:
+                throw Missing($"step {delay.Then}");
+            case var first:
+                GoOnAfter(first);
+                break;
         }
     }
 
@@ -113,40 +134,47 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             return;
         }
 
-        if (FindMet(out string? missing) is { } next)
+        if (FindMetOrMissing() is not { } condition)
         {
-            RunSteps(next, answer: null);
+            return;
         }
-        else if (missing is not null)
+
+        if (Lacks(condition))
         {
             // The handler's work counts. The timer waits for a build that can tell what follows from it.
+            StoreWaits([.. _waits.Union([StoredWait.Unchecked])]);
             context.SetTimer(CheckTimer, TimeSpan.Zero, new StepDue(EndsDelay: false), period: null);
         }
+        else
+        {
+            GoOnAfter(condition);
+        }
     }
 
-    /// <summary>Returns the step after the first stored condition that holds.</summary>
-    /// <param name="missing">What this build lacks to tell; null if nothing.</param>
-    private StepMethod? FindMet(out string? missing)
+    /// <summary>If this build lacks the next step, an ended delay before that step replaces all waits.</summary>
+    private void GoOnAfter(StoredWait first)
     {
-        foreach (StoredWait wait in _waits.Where(static wait => wait.Kind == StoredWait.Condition))
+        if (type.FindStep(first.Then) is { } next)
         {
-            if (type.FindCondition(wait.Subject) is null)
-            {
-                missing = $"condition {wait.Subject}";
-                return null;
-            }
-
-            if (Holds(wait.Subject))
-            {
-                StepMethod? next = type.FindStep(wait.Then);
-                missing = next is null ? $"step {wait.Then}" : null;
-                return next;
-            }
+            RunSteps(next, answer: null);
+            return;
         }
 
-        missing = null;
-        return null;
+        StoreWaits([StoredWait.After(TimeSpan.Zero, first.Then)]);
+        context.SetTimer(DelayTimer, TimeSpan.Zero, new StepDue(EndsDelay: true), period: null);
     }
+
+    private void StoreWaits(StoredWait[] waits)
+    {
+        _waits = waits;
+        _position.SetStep(_position.Step, _position.StepSince, _position.StepCount, _position.OverdueAt, StoredWait.Join(waits));
+        CopyStepTo((ProcessState)context.State);
+    }
+
+    /// <summary>Returns the first stored condition that holds, or that this build lacks.</summary>
+    private StoredWait? FindMetOrMissing() => Array.Find(_waits, wait => wait.Kind == StoredWait.Condition && (Lacks(wait) || Holds(wait.Subject)));
+
+    private bool Lacks(StoredWait wait) => wait.Kind == StoredWait.Condition && type.FindCondition(wait.Subject) is null;
 
     private bool Holds(string condition)
     {
@@ -241,7 +269,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     private StoredWait Begin(Wait wait, int place) => wait switch
     {
         ConditionWait met => new(StoredWait.Condition, met.Condition, wait.Then.Name),
-        DelayWait due => new(StoredWait.Delay, due.Delay.ToString("c", CultureInfo.InvariantCulture), wait.Then.Name),
+        DelayWait due => StoredWait.After(due.Delay, wait.Then.Name),
         _ => new(StoredWait.Answer, StoredWait.SubjectOf(SendTagged(((AnswerWait)wait).Request, place)), wait.Then.Name),
     };
 

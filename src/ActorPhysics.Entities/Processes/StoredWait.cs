@@ -12,6 +12,11 @@ internal sealed record StoredWait(string Kind, string Subject, string Then)
 
     private const string Separator = ", ";
 
+    /// <summary>Says that a handler has run whose build lacked a condition. Release 0.5.0 takes it for an answer that never comes.</summary>
+    public static StoredWait Unchecked { get; } = new(Answer, "unchecked", StepRunner.CheckTimer);
+
+    public static StoredWait After(TimeSpan delay, string then) => new(Delay, delay.ToString("c", CultureInfo.InvariantCulture), then);
+
     public static string SubjectOf(ulong tag) => tag.ToString("x", CultureInfo.InvariantCulture);
 
     public static string Join(IEnumerable<StoredWait> waits) => string.Join(Separator, waits);
