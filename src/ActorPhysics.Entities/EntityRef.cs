@@ -38,14 +38,38 @@ public sealed class EntityRef
     /// <summary>As <see cref="AskAsync{TReply}"/>, for a handler without a reply.</summary>
     public Task AskAsync(object request, string? idempotencyKey = null, CancellationToken cancellation = default) => CallAsync<object?>(request, idempotencyKey, cancellation);
 
+    /// <summary>As <see cref="AskAsync{TReply}"/>, but returns a refusal as a value. Use it where a transaction goes on after one.</summary>
+    /// <returns>The reply and null, or the default and the refusal.</returns>
+    public Task<(TReply? Reply, RefusedException? Refusal)> AskOrRefusalAsync<TReply>(
+        IRequest<TReply> request, string? idempotencyKey = null, CancellationToken cancellation = default) =>
+        Track(WithRefusalAsync(SendAsync<TReply>(request, idempotencyKey, cancellation)));
+
+    /// <summary>As <see cref="AskOrRefusalAsync{TReply}"/>, for a handler without a reply.</summary>
+    /// <returns>Null unless the request was refused.</returns>
+    public Task<RefusedException?> AskOrRefusalAsync(object request, string? idempotencyKey = null, CancellationToken cancellation = default) =>
+        Track(RefusalOfAsync(SendAsync<object?>(request, idempotencyKey, cancellation)));
+
     public override string ToString() => _key.ToStringUtf8();
 
     [Experimental("APINTERNAL")]
-    public Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
+    public Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation) =>
+        Track(SendAsync<TReply>(request, idempotencyKey, cancellation));
+
+    private static async Task<RefusedException?> RefusalOfAsync(Task<object?> call) => (await WithRefusalAsync(call).ConfigureAwait(false)).Refusal;
+
+    private static async Task<(TReply? Reply, RefusedException? Refusal)> WithRefusalAsync<TReply>(Task<TReply> call)
     {
-        Task<TReply> call = SendAsync<TReply>(request, idempotencyKey, cancellation);
-        return _transaction is null ? call : _transaction.Calls.Track(call);
+        try
+        {
+            return (await call.ConfigureAwait(false), null);
+        }
+        catch (RefusedException refusal)
+        {
+            return (default, refusal);
+        }
     }
+
+    private Task<T> Track<T>(Task<T> call) => _transaction is null ? call : _transaction.Calls.Track(call);
 
     private async Task<TReply> SendAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
     {

@@ -29,7 +29,7 @@ public sealed class EntityTransaction
         _deadline = deadline;
         _cancellation = cancellation;
         Body = new Flow(entities.Services.Flows, entity: null);
-        Calls = new TransactionCalls(Body);
+        Calls = new TransactionCalls(Body, entities.FollowsFailures);
         Body.ContinuationRunner = Calls.RunContinuation;
         _handlers = new TransactionHandlers(entities, Body);
     }

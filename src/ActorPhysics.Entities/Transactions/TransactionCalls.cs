@@ -5,7 +5,8 @@ using ActorPhysics.Entities.Flows;
 namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>Hands the results of calls to a transaction's body, and knows which of them the body has ignored. Thread-safe.</summary>
-internal sealed class TransactionCalls(Flow body)
+/// <param name="followsFailures">Otherwise every failed call counts as ignored.</param>
+internal sealed class TransactionCalls(Flow body, bool followsFailures)
 {
     // What this thread continues for a body: an async method, or a delegate that leads to one.
     [ThreadStatic]
@@ -14,6 +15,7 @@ internal sealed class TransactionCalls(Flow body)
     // The calls, and the tasks that made them or waited for them. One that has succeeded is of no more interest.
     private readonly List<Task> _suspects = [];
     private int _open;
+    private volatile Exception? _firstFailure;
 
     /// <summary>Whether the body has ended before one of its calls.</summary>
     public bool HasOpenCalls => Volatile.Read(ref _open) > 0;
@@ -105,6 +107,14 @@ internal sealed class TransactionCalls(Flow body)
                 ExceptionDispatchInfo.Throw(failed.Exception!.Flatten().InnerException ?? failed.Exception);
             }
 
+            if (!followsFailures && _firstFailure is { } failure)
+            {
+                throw new InvalidOperationException(
+                    $"A call has failed, and on .NET {Environment.Version} the transaction cannot tell whether its body has handled that. "
+                    + $"Nothing changed. To go on after a refusal, call {nameof(EntityRef.AskOrRefusalAsync)} in place of catching the exception.",
+                    failure);
+            }
+
             // An open call has a message of its own.
             if (isUnderWay && !HasOpenCalls)
             {
@@ -146,6 +156,7 @@ internal sealed class TransactionCalls(Flow body)
         }
         catch (Exception fault)
         {
+            _firstFailure ??= fault;
             result.SetException(fault);
         }
 

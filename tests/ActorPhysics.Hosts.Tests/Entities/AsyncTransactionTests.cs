@@ -87,6 +87,27 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
     }
 
     [Fact]
+    public async Task Where_failures_cannot_be_followed_a_body_goes_on_only_after_a_refusal_that_is_a_value()
+    {
+        EntityClient blind = Entities.WithoutReadFilters();
+        blind.FollowsFailures = false;
+        Task TransactAsync(Func<EntityRef, Task> debit) => blind.TransactAsync(async transaction =>
+        {
+            await debit(transaction.Get<Wallet>("empty"));
+            Assert.Equal((1, null), await transaction.Get<Wallet>(_id).AskOrRefusalAsync(new Add(1)));
+        });
+
+        InvalidOperationException failure = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => TransactAsync(wallet => Assert.ThrowsAsync<RefusedException>(() => DebitAsync(wallet))));
+        Assert.Contains("AskOrRefusalAsync", failure.Message, StringComparison.Ordinal);
+        Assert.Null(await CentsAsync());
+
+        await TransactAsync(async wallet => Assert.NotNull((await wallet.AskOrRefusalAsync(new Add(-1))).Refusal));
+        Assert.NotNull(await blind.Get<Wallet>(_id).AskOrRefusalAsync((object)new Add(-2)));
+        Assert.Equal(1, await CentsAsync());
+    }
+
+    [Fact]
     public async Task A_refusal_that_has_yet_to_leave_its_task_undoes_the_transaction()
     {
         await Assert.ThrowsAsync<RefusedException>(() => Entities.TransactAsync(async transaction =>
