@@ -64,6 +64,7 @@ internal sealed class EntityType
         : this(types, name, EntityClasses.StateOf(entity))
     {
         Class = entity;
+        EditedTypes.OfProcess?.Watch(entity);
         _process = ProcessType.Of(entity, State);
         Collections = CollectionType.DeclaredBy(entity);
         _create = ActivatorUtilities.CreateFactory(entity, []);
@@ -119,6 +120,7 @@ internal sealed class EntityType
     public Handler HandlerOf(object message)
     {
         ArgumentNullException.ThrowIfNull(message);
+        RequireUnedited();
         return HasCode
             ? _byMessage.GetValueOrDefault(message.GetType()) ?? throw NoHandler(message.GetType().ToString())
             : _contracts.GetOrAdd(message.GetType(), static request => new Handler(request));
@@ -290,6 +292,7 @@ internal sealed class EntityType
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create!, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };
+        RequireUnedited();
 
         // The getters and converters of the state are the application's code too.
         using GuardedRun.Section saving = GuardedRun.OnThisThread(services.Flow?.Guarded);
@@ -321,6 +324,14 @@ internal sealed class EntityType
                 EntityFailure.TooLarge,
                 $"The state, items, reply, timers, messages and events of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
             : (outcome, after);
+    }
+
+    private static void RequireUnedited()
+    {
+        if (EditedTypes.OfProcess?.Obstacle is { } obstacle)
+        {
+            throw new EntityException(EntityFailure.NotStorable, obstacle);
+        }
     }
 
     private static bool HasValues(CollectionEdits edits) => edits.Items.Any(item => !item.Value.IsEmpty);

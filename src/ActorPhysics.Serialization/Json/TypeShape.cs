@@ -37,6 +37,7 @@ public sealed class TypeShape
 
     internal TypeShape(Type type, JsonSerializerOptions options)
     {
+        EditedTypes.OfProcess?.Watch(type);
         Type = type;
         Info = InfoOf(type, options);
         Kind = Classify();
