@@ -33,7 +33,7 @@ internal static class ScrubCommand
                 ? await ScrubSurvey.TakeAsync(client, order: 0, cancellation)
                 : await ScrubAsync(client, wait.Of(parsed), cancellation);
             survey = survey with { ShardTrouble = trouble };
-            await Console.Error.WriteLineAsync("erasures that were made while a node ran 0.4.0 are not covered: see docs/operations/scrub.md");
+            await Console.Error.WriteLineAsync("erasures that were made while a node ran 0.4.0 are not covered: see docs/upgrading.md");
             if (parsed.GetValue(json))
             {
                 JsonText.Print(survey.ToJson());

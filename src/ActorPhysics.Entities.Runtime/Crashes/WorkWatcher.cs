@@ -17,7 +17,7 @@ internal sealed class WorkWatcher(CrashGuard guard, CrashFiles files) : IDisposa
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ManualResetEventSlim _stopping = new(initialState: false, spinCount: 0);
-    private readonly float _heapLimitBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    private readonly float _heapLimitBytes = guard.HeapLimitBytes;
     private Thread? _thread;
 
     // Both are of the last look. The heap is null if no work computed then.

@@ -24,6 +24,8 @@ internal sealed class CrashGuard
 
     public Evidence Evidence => _evidence;
 
+    public long HeapLimitBytes { get; set; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
     /// <summary>Null on a node without the file.</summary>
     public ThreadSlots? Slots { get; set; }
 
@@ -80,7 +82,7 @@ internal sealed class CrashGuard
                 Change(run.Work, static (evidence, work) => evidence.Acquit(work, NowMs));
             }
         }
-        else if (run.Conduct.FillsHeap)
+        else if (run.Conduct.FillsHeap || run.AllocatedBytes >= HeapLimitBytes / 4)
         {
             // The exception could as well have hit a thread that the process cannot lose, and may do so at the next attempt.
             Learn(Incident.AllOf(NewEnd(), _evidence.Build, [(run.Work, Sign.FillsHeap)], NowMs));

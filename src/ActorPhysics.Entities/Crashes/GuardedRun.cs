@@ -10,8 +10,12 @@ internal sealed class GuardedRun(CrashGuard guard, Work work, bool isTrial)
     });
 
     private volatile bool _hasFinished;
+    private long _allocatedBytes;
 
     public Work Work => work;
+
+    /// <summary>On the threads that it has left. The watcher sees little of work that computes briefly between its awaits.</summary>
+    public long AllocatedBytes => Volatile.Read(ref _allocatedBytes);
 
     /// <summary>Once the run has begun, only the watcher sets it.</summary>
     public Conduct Conduct { get; set; } = new(isTrial);
@@ -32,6 +36,8 @@ internal sealed class GuardedRun(CrashGuard guard, Work work, bool isTrial)
             guard.WakeWatcher();
         }
     }
+
+    public void OnAllocated(long bytes) => Interlocked.Add(ref _allocatedBytes, bytes);
 
     public void LeaveThread() => guard.Slots?.Own?.Leave(this);
 

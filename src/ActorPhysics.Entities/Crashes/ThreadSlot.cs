@@ -10,6 +10,7 @@ internal sealed class ThreadSlot(TraceFile file, int number)
     // The innermost is the last, as for a handler in the transaction of a function.
     private readonly List<GuardedRun> _entered = [];
     private int _length;
+    private long _allocatedBytes;
     private volatile uint _sequence;
     private volatile GuardedRun? _run;
 
@@ -48,6 +49,9 @@ internal sealed class ThreadSlot(TraceFile file, int number)
 
     private void Show(GuardedRun? run)
     {
+        long allocated = GC.GetAllocatedBytesForCurrentThread();
+        _run?.OnAllocated(allocated - _allocatedBytes);
+        _allocatedBytes = allocated;
         _run = run;
         _sequence++;
         int former = _length;

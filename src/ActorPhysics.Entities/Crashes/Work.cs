@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -64,7 +65,11 @@ internal readonly record struct Work(WorkKind Kind, ByteString Entity, string Na
     {
         string what = Kind switch
         {
+            WorkKind.Handler when Name == StepDue.MessageName => "the next step of",
             WorkKind.Handler => $"the request {Name} to",
+
+            // A call that wants an answer is stored under the name of that.
+            WorkKind.Call when Name.Split('<', 2) is ["Answer", [.. var request, '>']] => $"the call {request} of",
             WorkKind.Call => $"the call {Name} of",
             WorkKind.Consumer => $"the consumer '{Name}' at an event of",
             _ => "the migration of",

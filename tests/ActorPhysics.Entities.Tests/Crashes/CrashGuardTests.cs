@@ -124,6 +124,28 @@ public sealed class CrashGuardTests : IDisposable
         Assert.Equal(setAside, _guard.Evidence.Proven.Length);
     }
 
+    [Theory]
+    [InlineData(20, 1)]
+    [InlineData(2, 0)]
+    public async Task A_lack_of_memory_counts_against_work_that_has_taken_it_between_awaits(int megabytes, int setAside)
+    {
+        _guard.HeapLimitBytes = 40_000_000;
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            await Assert.ThrowsAsync<InsufficientMemoryException>(() => _guard.RunAsync(First, _flows, async () =>
+            {
+                for (List<byte[]> pages = []; pages.Count < megabytes; await Task.Yield())
+                {
+                    pages.Add(new byte[1_000_000]);
+                }
+
+                throw new InsufficientMemoryException();
+            }));
+        }
+
+        Assert.Equal(setAside, _guard.Evidence.Proven.Length);
+    }
+
     [Fact]
     public void The_next_process_refuses_what_is_set_aside()
     {

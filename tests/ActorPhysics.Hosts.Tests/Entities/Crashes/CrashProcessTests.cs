@@ -19,7 +19,7 @@ public sealed class CrashProcessTests
     [InlineData(Host.Akka, 1, Route.Message, Harm.Overflow, "the request Rebuild to")]
     [InlineData(Host.Standalone, 1, Route.Call, Harm.Exit, "the request Rebuild to")]
     [InlineData(Host.Standalone, 1, Route.Transaction, Harm.ThrowOnOwnThread, "the request Rebuild to")]
-    [InlineData(Host.Standalone, 1, Route.Function, Harm.Overflow, "the call Answer<Publish> of")]
+    [InlineData(Host.Standalone, 1, Route.Function, Harm.Overflow, "the call Publish of")]
     [InlineData(Host.Standalone, 1, Route.Consumer, Harm.Overflow, "the consumer 'index' at an event of")]
     [InlineData(Host.Standalone, 1, Route.Migration, Harm.Overflow, "the migration of")]
     public async Task Work_that_ends_the_process_is_set_aside_and_done_once_after_a_retry(Host host, int count, Route route, Harm harm, string work)
