@@ -171,8 +171,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
             {
                 _pendingBytes += request.Payload.Length;
                 _clock.WakeBy(request.Deadline);
-                request.StartSpan(traceParent);
-                request.StartWatch();
+                request.StartMeasuring(traceParent);
                 request.TriesLease = Options.PrefersLeases && request.IsStrongRead && (request.Space is not null || Options.MayUseLeaseOf(request.Group));
                 request.IsBeingSubmitted = true;
                 if (request.Space is null)

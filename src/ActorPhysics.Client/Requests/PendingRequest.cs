@@ -201,10 +201,15 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>Runs this request's continuation on the thread that completes it. The continuation must not block.</summary>
     public void ContinueInline() => _completion.RunContinuationsAsynchronously = false;
 
-    /// <summary>Starts the span of a write, if anybody listens. It covers all attempts, and ends in <see cref="Complete"/>.</summary>
+    /// <summary>
+    /// Starts the span of a write, if anybody listens. It covers all attempts, and ends in <see cref="Complete"/>. If the current flow is
+    /// watched, the time until the caller takes the outcome counts as its wait.
+    /// </summary>
     /// <param name="parent">A W3C traceparent; null for the current span.</param>
-    public void StartSpan(string? parent)
+    public void StartMeasuring(string? parent)
     {
+        _watch = IsInternal || IsLongPoll ? null : CallWatch.Current;
+        _watch?.BeginCall();
         if (Telemetry.Source.HasListeners() && Kind == RequestKind.Command && CommandKind is CommandKind.User or CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish)
         {
             _ = ActivityContext.TryParse(parent, traceState: null, out ActivityContext context);
@@ -213,13 +218,6 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
             // A parent that is not sampled is passed on too, so that the nodes leave its effects out.
             TraceParent = (_span?.Id ?? parent ?? Activity.Current?.Id) is { } id ? Encoding.ASCII.GetBytes(id) : null;
         }
-    }
-
-    /// <summary>Counts the time until the caller takes the outcome as a wait of the current flow, if that is watched.</summary>
-    public void StartWatch()
-    {
-        _watch = IsInternal || IsLongPoll ? null : CallWatch.Current;
-        _watch?.BeginCall();
     }
 
     /// <summary>Notes the outcome, under the gate; <see cref="Complete"/> follows outside it.</summary>

@@ -90,6 +90,7 @@ public sealed class StateInventoryTests
         ["ReplicaState.Host"] = "only passed on to the leader's host, and no search sets it",
         ["ReplicaState.WallClock"] = "only passed on to the peers' hosts, and no search sets it",
         ["ReplicaState.Allowance"] = "only delays timers, and no search sets it",
+        ["ReplicaState.StandsLast"] = "only delays an election, and no search sets it",
         ["ReplicaState.Effects"] = "belongs to the step under way",
         ["ReplicaState.Now"] = "times count relative to the next input",
         ["ReplicaState.Options"] = "never change",
