@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
@@ -183,6 +184,7 @@ public sealed class EntityStates<TState>
 
     internal async ValueTask<OrderedSearch> NewSearchAsync(ReadGate gate, CancellationToken cancellation)
     {
+        CallWatch.Current?.HasQueried = true;
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate);
 
@@ -240,6 +242,7 @@ public sealed class EntityStates<TState>
         Scan first, IndexSearch? search, string? page, int limit, bool asOfOneMoment, CancellationToken cancellation)
     {
         RequirePageSize(limit);
+        CallWatch.Current?.HasQueried = true;
         byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)] : ParseToken(page, first.Prefix);
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         first.Limit = limit;

@@ -6,9 +6,11 @@ namespace ActorPhysics.Client.Overload;
 /// Decides which requests of one route run, wait or are refused. It is pure: requests and time go in, and decisions come out. As in CoDel, a queue
 /// that drains is a burst, and only one that stays beyond the budget is overload. See docs/design/overload.md.
 /// </summary>
-internal sealed class AdmissionRule(RunningLimit limit)
+internal sealed class AdmissionRule(IRunningLimit limit)
 {
     public const int MaxWaiting = 16 * 1024;
+
+    private const int FewCallers = 256;
 
     public static readonly TimeSpan DefaultBudget = TimeSpan.FromMilliseconds(500);
 
@@ -16,13 +18,17 @@ internal sealed class AdmissionRule(RunningLimit limit)
     private readonly LinkedList<Ticket> _waiting = [];
     private readonly LinkedList<Ticket> _running = [];
 
-    // Since when the first in the queue has been overdue, and how long the queue was then.
-    private (MonotonicTime Since, int Length)? _overdue;
+    // Since when the first in the queue has been overdue, and the figures of that moment.
+    private (MonotonicTime Since, int Length, int Callers)? _overdue;
     private MonotonicTime _shedsUntil;
     private MonotonicTime _judgesFrom;
     private long _begun;
 
-    public RunningLimit Limit => limit;
+    // The requests that wait or run, and the most since the queue was last empty.
+    private int _callers;
+    private int _mostCallers;
+
+    public IRunningLimit Limit => limit;
 
     /// <summary>While it is true, <see cref="Decide"/> must also be called at every <see cref="Tick"/>.</summary>
     public bool HasWaiting => _waiting.Count > 0;
@@ -34,19 +40,22 @@ internal sealed class AdmissionRule(RunningLimit limit)
         ticket.Arrived = now;
         ticket.BegunBefore = _begun;
         limit.OnArrival();
+        _callers++;
+        _mostCallers = HasWaiting ? Math.Max(_mostCallers, _callers) : _callers;
         FreeOldPlaces(now);
-        if (!HasWaiting && _running.Count < limit.Value)
+        if (!HasWaiting && limit.TryBegin(ticket, _running.Count, now))
         {
             Run(ticket, now);
         }
         else if (_waiting.Count >= MaxWaiting)
         {
             ticket.State = TicketState.Refused;
+            _callers--;
         }
         else
         {
             _waiting.AddLast(ticket.Place);
-            limit.OnQueue(now);
+            limit.OnQueue(_waiting.First!.Value.Arrived, now, isShedding: now < _shedsUntil);
         }
     }
 
@@ -58,16 +67,17 @@ internal sealed class AdmissionRule(RunningLimit limit)
         TimeSpan queued = (ticket.State == TicketState.Running ? ticket.Began : now) - ticket.Arrived;
         if (!isAnswered && queued > limit.Budget)
         {
-            limit.OnWaitedInVain();
+            limit.OnWaitedInVain(now);
         }
 
         if (ticket.State == TicketState.Running && ticket.Began >= _judgesFrom && took is { } time)
         {
-            limit.Record(ticket.Began, time, isAnswered, now);
-            limit.Adjust(now, isShedding: now < _shedsUntil);
+            limit.OnEnded(ticket.Began, time, isAnswered, now, isShedding: now < _shedsUntil);
         }
 
+        _callers -= ticket.State is TicketState.Waiting or TicketState.Running ? 1 : 0;
         ticket.Place.List?.Remove(ticket.Place);
+        ticket.PlaceInService.List?.Remove(ticket.PlaceInService);
         ticket.State = TicketState.Ended;
     }
 
@@ -81,21 +91,17 @@ internal sealed class AdmissionRule(RunningLimit limit)
         }
 
         FreeOldPlaces(now);
-        limit.OnQueue(now);
-        if (now >= _shedsUntil)
-        {
-            limit.LiftIfSilent(first.Arrived, now);
-        }
-
+        limit.OnQueue(first.Arrived, now, isShedding: now < _shedsUntil);
         if (IsOverloaded(first, now))
         {
             _shedsUntil = now + (limit.Budget * 4);
             _waiting.RemoveFirst();
             first.State = TicketState.Refused;
+            _callers--;
             return first;
         }
 
-        if (_running.Count >= limit.Value)
+        if (!limit.TryBegin(first, _running.Count, now))
         {
             return null;
         }
@@ -128,7 +134,7 @@ internal sealed class AdmissionRule(RunningLimit limit)
             return true;
         }
 
-        (MonotonicTime since, int length) = _overdue ??= (now, _waiting.Count);
+        (MonotonicTime since, int length, int callers) = _overdue ??= (now, _waiting.Count, _mostCallers);
         if (!limit.IsProven || now - since < limit.Budget)
         {
             return false;
@@ -136,7 +142,10 @@ internal sealed class AdmissionRule(RunningLimit limit)
 
         _overdue = null;
         bool drains = _waiting.Last!.Value.Arrived <= since || _waiting.Count < length * 0.9;
-        return !drains;
+
+        // Callers who wait for each answer slow down with the service, as on a node that has just started.
+        bool areSteady = _mostCallers <= Math.Min(FewCallers, callers * 1.05) && waited < limit.Budget * 3;
+        return !drains && !areSteady;
     }
 
     private void Run(Ticket ticket, MonotonicTime now)

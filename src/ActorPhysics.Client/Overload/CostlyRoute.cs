@@ -4,13 +4,13 @@ namespace ActorPhysics.Client.Overload;
 
 /// <summary>
 /// The slow route of a service that asks the most of the cluster. A flood of costly requests slows all routes down, and the cheap ones wait for
-/// that route's limit instead of setting their own. The routes share it from any thread, and a lost report is repeated in the next round.
+/// that route's limit instead of setting their own.
 /// </summary>
 internal sealed class CostlyRoute
 {
     private const int TimesCostlier = 4;
 
-    private volatile Report? _report;
+    private Report? _report;
 
     /// <param name="cost">The time of its quickest request.</param>
     /// <param name="perSecond">How many requests arrive.</param>

@@ -13,7 +13,11 @@ internal enum TicketState
 /// <summary>One request's place in an <see cref="AdmissionRule"/>.</summary>
 internal sealed class Ticket
 {
-    public Ticket() => Place = new LinkedListNode<Ticket>(this);
+    public Ticket()
+    {
+        Place = new LinkedListNode<Ticket>(this);
+        PlaceInService = new LinkedListNode<Ticket>(this);
+    }
 
     public TicketState State { get; set; }
 
@@ -26,6 +30,9 @@ internal sealed class Ticket
 
     /// <summary>Among the waiting requests, or among those that count against the limit.</summary>
     public LinkedListNode<Ticket> Place { get; }
+
+    /// <summary>Among the recent requests of <see cref="AllRoutes"/>.</summary>
+    public LinkedListNode<Ticket> PlaceInService { get; }
 
     /// <summary>The rule's shell calls it when the wait is over.</summary>
     public Action? Decided { get; set; }

@@ -18,14 +18,14 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
     ];
 
     private readonly ConcurrentDictionary<object, RouteGates> _routes = [];
-    private readonly Func<string, AdmissionGate> _newGate = AdmissionGate.FactoryFor(budget, clock);
+    private readonly Func<string, Visit, AdmissionGate> _newGate = AdmissionGate.FactoryFor(budget, clock);
 
     public async Task InvokeAsync(HttpContext http)
     {
         object key = KeyOf(http);
         var visit = new Visit(clock);
         AdmissionGate? gate = null;
-        if (_routes.TryGetValue(key, out RouteGates? route))
+        if (_routes.TryGetValue(key, out RouteGates? route) && route.ServesStreams != true)
         {
             HotEntity? hot = await route.FindHotAsync(http.Request).ConfigureAwait(false);
             gate = hot?.Gate ?? route.Gate;
@@ -42,23 +42,47 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
             }
         }
 
+        if (route?.ServesStreams is null && !http.Response.HasStarted)
+        {
+            http.Response.OnStarting(NoteStreamAsync);
+        }
+
         long began = clock.GetTimestamp();
-        visit.WatchCalls();
+        visit.WatchCalls(OnCall);
         try
         {
             await next(http).ConfigureAwait(false);
         }
         finally
         {
+            visit.StopListening();
             TimeSpan? took = TimeOf(http, visit, began);
             gate?.Leave(visit, took, IsAnswered(http));
-            route ??= took is null ? null : AddRoute(key, http);
-            if (took > budget / 4 && visit.CrowdedId is { Length: > 0 } id)
+            if (took is not null)
             {
-                route?.OnCrowded(id, http.Request);
+                OnCall(crowdedKey: took > budget / 4 ? visit.LaneKey : "");
+                route?.ServesStreams = false;
             }
         }
+
+        // In a flood no request may end for seconds, so the gates cannot wait for that.
+        void OnCall(string crowdedKey)
+        {
+            route ??= MetadataOf(http) is { IsCounted: false } || IsStream(http) ? null : AddRoute(key, http, visit);
+            if (crowdedKey != "")
+            {
+                route?.OnCrowded(crowdedKey, http.Request);
+            }
+        }
+
+        Task NoteStreamAsync()
+        {
+            route?.ServesStreams ??= IsStream(http) ? true : null;
+            return Task.CompletedTask;
+        }
     }
+
+    private static AdmissionMetadata? MetadataOf(HttpContext http) => http.GetEndpoint()?.Metadata.GetMetadata<AdmissionMetadata>();
 
     /// <summary>Before <c>UseRouting</c> there is no endpoint, and the path's first segment stands in for it.</summary>
     private static object KeyOf(HttpContext http) =>
@@ -87,7 +111,7 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
     }
 
     /// <summary>Null if the request is not counted.</summary>
-    private TimeSpan? TimeOf(HttpContext http, Visit visit, long began) => http.GetEndpoint()?.Metadata.GetMetadata<AdmissionMetadata>() switch
+    private TimeSpan? TimeOf(HttpContext http, Visit visit, long began) => MetadataOf(http) switch
     {
         _ when IsStream(http) => null,
         null => visit.Waited,
@@ -95,11 +119,11 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
         _ => null,
     };
 
-    private RouteGates? AddRoute(object key, HttpContext http)
+    private RouteGates? AddRoute(object key, HttpContext http, Visit first)
     {
         // A path may hold personal data, so it labels no metric.
         string name = (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText ?? "";
-        return _routes.Count < MaxRoutes ? _routes.GetOrAdd(key, new RouteGates(_newGate(name), clock)) : null;
+        return _routes.Count < MaxRoutes ? _routes.GetOrAdd(key, new RouteGates(_newGate(name, first), clock)) : null;
     }
 }
 

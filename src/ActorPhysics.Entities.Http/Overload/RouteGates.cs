@@ -6,7 +6,7 @@ namespace ActorPhysics.Http.Overload;
 /// <summary>The gate of a route, and those of its hot entities, whose queues must not hold up its other requests. Thread-safe.</summary>
 internal sealed class RouteGates(AdmissionGate gate, TimeProvider clock)
 {
-    private const int MaxHotEntities = 4;
+    private const int MaxHotEntities = 16;
     private const int MaxBodyBytes = 4096;
 
     private static readonly TimeSpan CoolsAfter = TimeSpan.FromSeconds(10);
@@ -15,6 +15,9 @@ internal sealed class RouteGates(AdmissionGate gate, TimeProvider clock)
     private volatile HotEntity[] _hot = [];
 
     public AdmissionGate Gate => gate;
+
+    /// <summary>Null until a response has shown it.</summary>
+    public bool? ServesStreams { get; set; }
 
     /// <summary>Returns the hot entity that the request names, if there is one.</summary>
     public async ValueTask<HotEntity?> FindHotAsync(HttpRequest request)
@@ -35,9 +38,10 @@ internal sealed class RouteGates(AdmissionGate gate, TimeProvider clock)
         return null;
     }
 
-    /// <summary>The request has waited long at an entity that has many of this process's calls.</summary>
-    public void OnCrowded(string id, HttpRequest request)
+    /// <summary>The request has come to an entity at which this process's calls pile up.</summary>
+    public void OnCrowded(string key, HttpRequest request)
     {
+        string id = key[(key.IndexOf('/', StringComparison.Ordinal) + 1)..];
         lock (_changing)
         {
             if (Array.Find(_hot, entity => entity.Id == id) is { } known)

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 using ActorPhysics.Client;
-using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
@@ -22,16 +20,8 @@ namespace ActorPhysics.Entities.Calls;
 /// <summary>Sends calls to activations and requests to the machine, and numbers each call so that it takes effect once. Thread-safe.</summary>
 internal sealed class EntityCaller(ActorPhysicsClient client)
 {
-    // An entity is crowded if it has so many open calls, and this part of all that are open.
-    private const int CrowdCalls = 8;
-    private const int CrowdPart = 5;
-
     private readonly ulong _id = client.Options.Runtime.NextId() | 1;
-
-    // The open calls of each entity, oldest first. Counted by entity, so that a stuck one makes no other keep its receipts.
-    private readonly Dictionary<ByteString, List<ulong>> _open = [];
-    private ulong _lastSequence;
-    private int _openCalls;
+    private readonly OpenCalls _open = new(client.Options.Clock);
 
     private readonly ConcurrentDictionary<(ByteString Type, KeyRange Range), ChangeNotifier> _notifiers = [];
 
@@ -73,9 +63,15 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         var deadline = new TimeLimit(Clock, timeout);
         (ByteString key, Message message, Origin origin) = (call.Key, call.Message, call.Origin);
         KeyOwner.Claim(origin);
-        Begin(key, origin);
+        OpenCall open = _open.Add(key);
         try
         {
+            if (open.Turn is { } turn)
+            {
+                await WaitForTurnAsync(turn.Task, deadline, cancellation).ConfigureAwait(false);
+            }
+
+            Stamp(origin, key, open);
             while (true)
             {
                 Reply<ReadOnlyMemory<byte>> response;
@@ -117,7 +113,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         }
         finally
         {
-            End(key, origin);
+            _open.Remove(key, open);
         }
     }
 
@@ -187,34 +183,21 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         return client.GetCore().Submit(request, cancellation);
     }
 
-    private void Begin(ByteString key, Origin origin)
+    private async Task WaitForTurnAsync(Task turn, TimeLimit deadline, CancellationToken cancellation)
     {
-        origin.Caller = _id;
-        origin.SentAt = Math.Max((ulong)Math.Max(1, NowMs), _shardTime.Now?.UnixMilliseconds ?? 0);
-        lock (_open)
+        await turn.WaitAsync(deadline.Remaining, Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        if (!turn.IsCompleted || deadline.IsPast)
         {
-            List<ulong> open = CollectionsMarshal.GetValueRefOrAddDefault(_open, key, out _) ??= [];
-            open.Add(origin.Sequence = ++_lastSequence);
-            origin.CompletedThrough = open[0] - 1;
-            _openCalls++;
-            if (open.Count >= CrowdCalls && open.Count * CrowdPart >= _openCalls)
-            {
-                CallWatch.Current?.CrowdedKey = key.ToStringUtf8();
-            }
+            throw new RequestTimedOutException($"The call was not sent, because {OpenCalls.MaxSent} earlier ones to its entity had no reply yet.");
         }
     }
 
-    private void End(ByteString key, Origin origin)
+    private void Stamp(Origin origin, ByteString key, OpenCall call)
     {
-        lock (_open)
-        {
-            List<ulong> open = _open[key];
-            open.Remove(origin.Sequence);
-            _openCalls--;
-            if (open.Count == 0)
-            {
-                _open.Remove(key);
-            }
-        }
+        origin.Caller = _id;
+        origin.SentAt = Math.Max((ulong)Math.Max(1, NowMs), _shardTime.Now?.UnixMilliseconds ?? 0);
+        origin.Sequence = call.Sequence;
+        origin.CompletedThrough = _open.CompletedThrough(key);
     }
 }

@@ -7,7 +7,8 @@ namespace ActorPhysics.Entities.Overload;
 /// <summary>The shell of an <see cref="AdmissionRule"/>: it tells the time, and wakes the requests that wait. Thread-safe.</summary>
 internal sealed class AdmissionGate
 {
-    private readonly Lock _gate = new();
+    // Of all gates of the service.
+    private readonly Lock _gate;
     private readonly string _route;
     private readonly AdmissionRule _rule;
     private readonly TimeProvider _clock;
@@ -15,8 +16,9 @@ internal sealed class AdmissionGate
     private bool _isTicking;
 
     /// <param name="route">Labels the metrics.</param>
-    private AdmissionGate(string route, RunningLimit limit, TimeProvider clock, long start)
+    private AdmissionGate(string route, IRunningLimit limit, Lock gate, TimeProvider clock, long start)
     {
+        _gate = gate;
         _route = route;
         _rule = new AdmissionRule(limit);
         _clock = clock;
@@ -27,12 +29,13 @@ internal sealed class AdmissionGate
 
     private MonotonicTime Now => default(MonotonicTime) + _clock.GetElapsedTime(_start);
 
-    /// <summary>Returns what makes the gates of one service's routes, by their names.</summary>
-    public static Func<string, AdmissionGate> FactoryFor(TimeSpan budget, TimeProvider clock)
+    /// <summary>Returns what makes the gates of one service's routes, from the name and the first request of each.</summary>
+    public static Func<string, Visit, AdmissionGate> FactoryFor(TimeSpan budget, TimeProvider clock)
     {
-        var costly = new CostlyRoute();
+        var routes = new AllRoutes(budget);
+        var gate = new Lock();
         long start = clock.GetTimestamp();
-        return route => new AdmissionGate(route, new RunningLimit(budget, costly), clock, start);
+        return (route, first) => new AdmissionGate(route, new RouteLimit(routes) { OnlyQueries = first.HasOnlyQueried }, gate, clock, start);
     }
 
     /// <summary>Returns a gate for the requests of this route that go to one hot entity.</summary>
@@ -41,7 +44,7 @@ internal sealed class AdmissionGate
         lock (_gate)
         {
             _rule.ForgetRunning(Now);
-            return new AdmissionGate(_route, _rule.Limit.ForHotEntity(Now), _clock, _start);
+            return new AdmissionGate(_route, new HotEntityLimit(_rule.Limit.Budget), _gate, _clock, _start);
         }
     }
 
@@ -79,6 +82,11 @@ internal sealed class AdmissionGate
     {
         lock (_gate)
         {
+            if (took is not null && _rule.Limit is RouteLimit limit)
+            {
+                limit.OnlyQueries = visit.HasOnlyQueried;
+            }
+
             MonotonicTime now = Now;
             _rule.End(visit.Ticket, now, took, isAnswered);
             WakeDecided(now);

@@ -14,9 +14,19 @@ internal sealed class Visit(TimeProvider clock)
     /// <inheritdoc cref="CallWatch.Waited"/>
     public TimeSpan? Waited => _calls.Waited;
 
-    /// <summary>The id of an entity at which one of its calls has met a crowd; empty if none has.</summary>
-    public string CrowdedId => _calls.CrowdedKey[(_calls.CrowdedKey.IndexOf('/', StringComparison.Ordinal) + 1)..];
+    /// <inheritdoc cref="CallWatch.LaneKey"/>
+    public string LaneKey => _calls.LaneKey;
+
+    public bool HasOnlyQueried => _calls is { HasQueried: true, HasCommanded: false };
 
     /// <summary>Watches until the calling async method returns.</summary>
-    public void WatchCalls() => CallWatch.Current = _calls;
+    /// <inheritdoc cref="CallWatch.Listen" path="/param"/>
+    public void WatchCalls(Action<string> listener)
+    {
+        _calls.Listen(listener);
+        CallWatch.Current = _calls;
+    }
+
+    /// <summary>A task that the request has left running may still make calls.</summary>
+    public void StopListening() => _calls.Listen(listener: null);
 }

@@ -34,7 +34,7 @@ internal sealed class TransactionLane(EntityCaller caller)
     public static async Task WaitAsync(Task round, Seat seat)
     {
         CallWatch? watch = CallWatch.Current;
-        watch?.CrowdedKey = seat.HotKey.ToStringUtf8();
+        watch?.LaneKey = seat.HotKey.ToStringUtf8();
         watch?.BeginCall();
         await round.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         watch?.EndCall();

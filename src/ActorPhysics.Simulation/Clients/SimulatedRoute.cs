@@ -8,7 +8,7 @@ namespace ActorPhysics.Simulation.Clients;
 /// <summary>Passes the operations of simulated clients through the shipped <see cref="AdmissionRule"/>, as the requests of one route.</summary>
 internal sealed class SimulatedRoute(EventQueue events)
 {
-    private readonly AdmissionRule _rule = new(new RunningLimit(AdmissionRule.DefaultBudget, new CostlyRoute()));
+    private readonly AdmissionRule _rule = new(new RouteLimit(new AllRoutes(AdmissionRule.DefaultBudget)));
     private bool _isTicking;
 
     private MonotonicTime Now => new(events.Now.Microseconds);

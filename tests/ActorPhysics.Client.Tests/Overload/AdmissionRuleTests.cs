@@ -31,6 +31,55 @@ public sealed class AdmissionRuleTests
         Assert.DoesNotContain(routes.SelectMany(route => route.Results), each => each.Asked > 22_000 && (each.Queued > 0 || !each.IsAnswered));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(12)]
+    public void A_sudden_surge_does_not_flood_a_cluster_that_falls_silent(int count)
+    {
+        Route[] routes = [.. Enumerable.Range(0, count).Select(_ => Warm(() => _service.Work(1)))];
+        Array.ForEach(routes, route => _service.Offer(route, 5000.0 / count, 2000, 15_000));
+        _service.Stall(2000, 3000);
+        _service.Run();
+
+        Assert.InRange(_service.LongestBacklog, 0, 2000);
+        Assert.InRange(routes.Sum(route => route.Answered(7000, 15_000).Length) / 8, 800, 1100);
+    }
+
+    [Fact]
+    public void A_rate_that_was_answered_before_does_not_flood_a_cluster_that_has_become_slower()
+    {
+        Route route = _service.AddRoute(() => _service.Work(_service.Now < 5000 ? 0.2 : 1));
+        _service.Offer(route, 4000, 0, 15_000);
+        _service.Stall(5000, 5800);
+        _service.Run();
+
+        Assert.InRange(_service.LongestBacklog, 0, 2000);
+        Assert.InRange(route.Answered(10_000, 15_000).Length / 5, 800, 1100);
+    }
+
+    [Fact]
+    public void A_flood_of_long_queries_is_answered_in_part()
+    {
+        Route[] routes = [.. Enumerable.Range(0, 3).Select(_ => _service.AddRoute(() => _service.Work(200), onlyQueries: true))];
+        Array.ForEach(routes, route => _service.Offer(route, 100, 0, 20_000));
+        _service.Run();
+
+        Assert.InRange(_service.LongestBacklog, 0, 4000);
+        Assert.InRange(routes.Sum(route => route.Answered(10_000, 20_000).Length), 40, 55);
+    }
+
+    [Theory]
+    [InlineData(5, 5000)]
+    [InlineData(300, 1000)]
+    public void A_leap_of_the_load_that_the_cluster_can_take_is_served_whole(double took, double perSecond)
+    {
+        Route route = Warm(() => took);
+        _service.Offer(route, perSecond, 2000, 12_000);
+        _service.Run();
+
+        Assert.All(route.Results, each => Assert.True(each is { IsAnswered: true } and ({ Asked: < 7000 } or { Queued: 0 }), each.ToString()));
+    }
+
     [Fact]
     public void At_twice_the_capacity_requests_wait_half_the_budget_and_steady_clients_get_all_of_it_again()
     {
@@ -64,6 +113,17 @@ public sealed class AdmissionRuleTests
         _service.Run();
 
         Assert.Contains(route.Results, each => each.Queued > 0);
+        Assert.Equal(0, route.Refused);
+    }
+
+    [Fact]
+    public void A_few_steady_clients_of_a_slow_service_are_not_refused()
+    {
+        Route route = Warm(() => _service.Work(25));
+        _service.Repeat(route, 45, 2000, 20_000);
+        _service.Run();
+
+        Assert.Contains(route.Results, each => each.Queued > 600);
         Assert.Equal(0, route.Refused);
     }
 
@@ -135,26 +195,40 @@ public sealed class AdmissionRuleTests
     }
 
     [Theory]
-    [InlineData(20)]
-    [InlineData(100)]
-    public void A_hot_entity_goes_on_answering(double cost)
+    [InlineData(1, 1)]
+    [InlineData(20, 1)]
+    [InlineData(100, 1)]
+    [InlineData(20, 3)]
+    [InlineData(200, 3)]
+    public void A_hot_entity_goes_on_answering(double cost, int edges)
     {
-        Route route = _service.AddRoute(() => _service.Work(cost), HotLimit());
+        Route[] routes = [.. Enumerable.Range(0, edges).Select(_ => _service.AddRoute(() => _service.Work(cost), HotLimit()))];
         _service.Stall(0, 1500);
-        _service.Offer(route, 500, 0, 30_000);
+        Array.ForEach(routes, route => _service.Offer(route, Math.Max(500, 2000 / cost), 0, 15_000));
         _service.Run();
 
-        Assert.InRange(route.Answered(20_000, 30_000).Length * cost / 10_000, 0.8, 1.1);
+        Assert.InRange(routes.Sum(route => route.Answered(5000, 15_000).Length) * cost / 10_000, 0.8, 1.1);
+    }
+
+    [Fact]
+    public void Steady_clients_of_a_hot_entity_are_all_served_through_a_failover()
+    {
+        Route route = _service.AddRoute(() => _service.Work(0.5), HotLimit());
+        _service.Repeat(route, 640, 0, 15_000);
+        _service.Stall(5000, 8000);
+        _service.Run();
+
+        Assert.Equal(0, route.Refused);
     }
 
     [Fact]
     public void Requests_that_wait_for_a_request_in_their_own_queue_let_it_run()
     {
         var rule = new AdmissionRule(HotLimit());
-        Ticket[] tickets = Arrive(rule, rule.Limit.Value + 1);
+        Ticket[] tickets = Arrive(rule, 2);
 
-        Assert.Null(rule.Decide(MonotonicTime.FromMilliseconds(400)));
-        Assert.Same(tickets[^1], rule.Decide(MonotonicTime.FromMilliseconds(550)));
+        Assert.Null(rule.Decide(MonotonicTime.FromMilliseconds(1900)));
+        Assert.Same(tickets[^1], rule.Decide(MonotonicTime.FromMilliseconds(2050)));
         Assert.Equal(TicketState.Running, tickets[^1].State);
     }
 
@@ -162,12 +236,12 @@ public sealed class AdmissionRuleTests
     public void The_queue_is_bounded()
     {
         var rule = new AdmissionRule(HotLimit());
-        Ticket[] tickets = Arrive(rule, rule.Limit.Value + AdmissionRule.MaxWaiting + 1);
+        Ticket[] tickets = Arrive(rule, AdmissionRule.MaxWaiting + 2);
 
         Assert.Equal([TicketState.Waiting, TicketState.Refused], tickets[^2..].Select(ticket => ticket.State));
     }
 
-    private static RunningLimit HotLimit() => new RunningLimit(AdmissionRule.DefaultBudget, new CostlyRoute()).ForHotEntity(default);
+    private static HotEntityLimit HotLimit() => new(AdmissionRule.DefaultBudget);
 
     private static Ticket[] Arrive(AdmissionRule rule, int count)
     {

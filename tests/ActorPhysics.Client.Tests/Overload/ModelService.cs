@@ -7,26 +7,34 @@ namespace ActorPhysics.Client.Tests.Overload;
 internal sealed class ModelService
 {
     private const double PatienceMs = 2000;
+    private const double CallTimeoutMs = 10_000;
 
     private readonly PriorityQueue<Action, (double, int)> _events = new();
-    private readonly CostlyRoute _costly = new();
+    private readonly AllRoutes _routes = new(AdmissionRule.DefaultBudget);
     private int _planned;
     private double _busyUntil;
 
     public double Now { get; private set; }
+
+    public double LongestBacklog { get; private set; }
 
     public Random Random { get; } = new(1);
 
     private MonotonicTime Time => new((long)(Now * 1000));
 
     /// <summary>Queues work of about this cost at the cluster, and returns the time until it is done.</summary>
-    public double Work(double cost) => (_busyUntil = Math.Max(_busyUntil, Now) + (cost * (0.5 + Random.NextDouble()))) - Now + 2;
+    public double Work(double cost)
+    {
+        _busyUntil = Math.Max(_busyUntil, Now) + (cost * (0.5 + Random.NextDouble()));
+        LongestBacklog = Math.Max(LongestBacklog, _busyUntil - Now);
+        return _busyUntil - Now + 2;
+    }
 
     public void Stall(double from, double until) => At(from, () => _busyUntil = until);
 
-    public Route AddRoute(Func<double> serve, RunningLimit? limit = null)
+    public Route AddRoute(Func<double> serve, IRunningLimit? limit = null, bool onlyQueries = false)
     {
-        var route = new Route(new AdmissionRule(limit ?? new RunningLimit(AdmissionRule.DefaultBudget, _costly)), serve);
+        var route = new Route(new AdmissionRule(limit ?? new RouteLimit(_routes) { OnlyQueries = onlyQueries }), serve);
         for (double time = 0; time < 60_000; time += route.Rule.Tick.TotalMilliseconds)
         {
             At(time, () => Decide(route));
@@ -76,13 +84,28 @@ internal sealed class ModelService
         {
             Begin();
         }
+        else if (patience == PatienceMs)
+        {
+            At(Now + patience + 0.001, LeaveQueue);
+        }
+
+        void LeaveQueue()
+        {
+            if (ticket.State == TicketState.Waiting)
+            {
+                route.Results.Add(new Result(asked, patience, patience, IsRefused: false, IsAnswered: false));
+                route.Rule.End(ticket, Time, took: null, isAnswered: false);
+            }
+        }
 
         void Begin()
         {
             double queued = Now - asked;
             double left = Math.Max(0, patience - queued);
             bool isRefused = ticket.State == TicketState.Refused;
-            double took = isRefused || left == 0 ? 0 : Math.Min(route.Serve(), left);
+
+            // An endpoint goes on after its caller has left.
+            double took = isRefused || left == 0 ? 0 : Math.Min(route.Serve(), CallTimeoutMs);
             At(Now + took, () =>
             {
                 route.Results.Add(new Result(asked, queued, Now - asked, isRefused, IsAnswered: !isRefused && took < left));

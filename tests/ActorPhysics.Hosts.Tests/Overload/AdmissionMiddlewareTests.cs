@@ -7,6 +7,7 @@ using ActorPhysics.Http;
 using ActorPhysics.Http.Overload;
 using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace ActorPhysics.Hosts.Tests.Overload;
 
@@ -31,15 +32,19 @@ public sealed class AdmissionMiddlewareTests
     [InlineData("body")]
     public async Task A_hot_entity_is_refused_before_its_endpoint_runs_and_the_others_pass(string place)
     {
-        await HeatAsync(place);
+        using var caller = new CancellationTokenSource();
+        Heat(place);
         Request[] early = SendMany("hot", place);
+        Request impatient = Send("hot", place, caller.Token);
         await PassBudgetAsync();
+        await caller.CancelAsync();
+        await impatient.Ended.WaitAsync(Eventually.Patience, CancellationToken.None);
         _clock.Advance(TimeSpan.FromMilliseconds(1));
         SendMany("hot", place);
         _clock.Advance(Budget * 1.1);
-        await early[^1].Ended.WaitAsync(Eventually.Patience);
+        await early[^1].Ended.WaitAsync(Eventually.Patience, CancellationToken.None);
         SendMany("hot", place);
-        Request other = Send("hotel", place);
+        Request other = Send("hotel", place, CancellationToken.None);
 
         HttpResponse refusal = early[^1].Http.Response;
         Assert.False(HasBegun(early[^1]));
@@ -53,7 +58,7 @@ public sealed class AdmissionMiddlewareTests
     public async Task A_request_whose_caller_has_left_is_not_begun()
     {
         using var caller = new CancellationTokenSource();
-        await HeatAsync("path");
+        Heat("path");
         SendMany("hot");
         Request waiting = Send("hot", left: caller.Token);
         await caller.CancelAsync();
@@ -75,23 +80,20 @@ public sealed class AdmissionMiddlewareTests
     {
         object[] metadata = route is "marked" or "calls of a probe" ? [new AdmissionMetadata(route == "marked")] : [];
         _endpoint = route == "calls before routing" ? null : new Endpoint(requestDelegate: null, new(metadata), route);
-        for (int round = 0; round < 2; round++)
+        Request first = Send("any");
+        if (route.StartsWith("calls", StringComparison.Ordinal))
         {
-            Request[] requests = SendMany("any");
-            foreach (Request request in requests.Where(_ => route.StartsWith("calls", StringComparison.Ordinal)))
-            {
-                _begun[request.Http].Calls.BeginCall();
-            }
-
-            _clock.Advance(Budget * 4);
-            foreach (Request request in requests)
-            {
-                request.Http.Response.StatusCode = StatusCodes.Status504GatewayTimeout;
-                request.Http.Response.ContentType = route == "calls in a stream" ? "text/event-stream" : null;
-                await EndAsync(request);
-            }
+            _begun[first.Http].Calls.BeginCall();
         }
 
+        if (route == "calls in a stream")
+        {
+            first.Http.Response.ContentType = "text/event-stream";
+            await ((Response)first.Http.Features.GetRequiredFeature<IHttpResponseFeature>()).Start!();
+        }
+
+        Assert.Equal(isLimited && route != "marked", !SendMany("any").All(HasBegun));
+        await EndAsync(first);
         Assert.Equal(isLimited, !SendMany("any").All(HasBegun));
     }
 
@@ -104,14 +106,7 @@ public sealed class AdmissionMiddlewareTests
 
     private bool HasBegun(Request request) => _begun.ContainsKey(request.Http);
 
-    private Task HeatAsync(string place)
-    {
-        Request first = Send("hot", place);
-        _begun[first.Http].Calls.BeginCall();
-        _begun[first.Http].Calls.CrowdedKey = "wallet/hot";
-        _clock.Advance(Budget);
-        return EndAsync(first);
-    }
+    private void Heat(string place) => _begun[Send("hot", place).Http].Calls.OnCrowd("wallet/hot");
 
     private Task EndAsync(Request request)
     {
@@ -131,6 +126,7 @@ public sealed class AdmissionMiddlewareTests
     {
         var http = new DefaultHttpContext { RequestAborted = left };
         http.SetEndpoint(_endpoint);
+        http.Features.Set<IHttpResponseFeature>(new Response());
         http.Request.RouteValues["id"] = place == "path" ? id : null;
         http.Request.QueryString = place == "query" ? QueryString.Create("account", id) : default;
         http.Request.ContentType = "application/json";
@@ -140,4 +136,11 @@ public sealed class AdmissionMiddlewareTests
     }
 
     private sealed record Request(HttpContext Http, Task Ended);
+
+    private sealed class Response : HttpResponseFeature
+    {
+        public Func<Task>? Start { get; private set; }
+
+        public override void OnStarting(Func<object, Task> callback, object state) => Start = () => callback(state);
+    }
 }

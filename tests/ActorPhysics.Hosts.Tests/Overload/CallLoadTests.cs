@@ -1,4 +1,5 @@
 using ActorPhysics.Cli.Entities;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Overload;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosts.Tests.Entities;
@@ -14,7 +15,8 @@ public sealed class CallLoadTests
     [BothHosts]
     public async Task Admission_sees_calls_reads_transactions_and_crowds(Host host)
     {
-        await using HostCluster cluster = EntityCluster.New(host, nodes: 1);
+        await using HostCluster cluster =
+            EntityCluster.New(host, (_, machines) => machines.AddEntity<Wallet>("wallet").AddEntity<Scripted>("scripted"), nodes: 1);
         await cluster.StartAsync();
         EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Eventually.Patience);
         Task AddAsync() => entities.Get<Wallet>("a").AskAsync(new Add(1));
@@ -26,9 +28,43 @@ public sealed class CallLoadTests
             await WatchAsync(() => entities.TransactAsync(transaction => transaction.Get<Wallet>("a").AskAsync(new Add(1)))),
         ];
 
-        Assert.All(watches, watch => Assert.True(watch is { Waited: not null, CrowdedKey: "" }));
-        await Eventually.HoldsAsync(async () =>
-            (await WatchAsync(() => Task.WhenAll(Enumerable.Range(0, 100).Select(_ => AddAsync())))).CrowdedKey == "wallet/a");
+        Assert.All(watches, watch => Assert.True(watch is { Waited: not null, LaneKey: "" }));
+        Assert.Equal([(false, true), (true, false), (false, true)], watches.Select(watch => (watch.HasQueried, watch.HasCommanded)));
+
+        var gate = new TaskCompletionSource();
+        HashSet<string> heard = [];
+        List<Task> calls = [];
+        await WatchAsync(() => Eventually.HoldsAsync(() =>
+        {
+            CallWatch.Current!.Listen(key => heard.Add(key));
+            calls.Add(entities.Get<Scripted>("slow").AskAsync(Scripted.Async(_ => gate.Task)));
+            return Task.FromResult(heard.Count > 1);
+        }));
+        gate.SetResult();
+        await Task.WhenAll(calls);
+        Assert.Equal(["", "scripted/slow"], heard.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task Calls_beyond_the_room_of_their_entity_wait_unsent_and_each_other_one_counts_once()
+    {
+        await using HostCluster cluster = EntityCluster.New(Host.Standalone, (_, machines) => machines.AddEntity<Scripted>("scripted"), nodes: 1);
+        await cluster.StartAsync();
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Eventually.Patience);
+        var gate = new TaskCompletionSource();
+        Task AddAsync(EntityClient client) => client.Get<Scripted>("a").AskAsync(Scripted.Async(async self =>
+        {
+            await gate.Task;
+            self.Data.Cents++;
+        }));
+
+        Task[] calls = [.. Enumerable.Range(0, 600).Select(_ => AddAsync(entities))];
+        Exception late = await Assert.ThrowsAsync<RequestTimedOutException>(() => AddAsync(entities.WithTimeout(TimeSpan.FromMilliseconds(1))));
+        gate.SetResult();
+        await Task.WhenAll(calls);
+
+        Assert.Contains("was not sent", late.Message, StringComparison.Ordinal);
+        Assert.Equal(calls.Length, (await entities.States<WalletState>().GetAsync("a"))!.Cents);
     }
 
     [Theory]

@@ -3,22 +3,28 @@ using ActorPhysics.Core.Time;
 namespace ActorPhysics.Client.Overload;
 
 /// <summary>
-/// Says how many requests of a route may run at once, so that the others wait at the edge, where they can still be refused. There is no limit until
-/// requests take much longer than usual. It is pure, and judges once in a round of requests. See docs/design/overload.md.
+/// The limit of one route. Until its requests take much longer than usual, it only keeps their rate from leaping. It is pure, and judges once in a
+/// round of requests. See docs/design/overload.md.
 /// </summary>
-internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
+internal sealed class RouteLimit(AllRoutes service) : IRunningLimit
 {
     private const int None = int.MaxValue;
     private const int LowestFloor = 4;
     private const int HighestFloor = 64;
-    private const int FirstOfHotEntity = 16;
+    private const int HighestFloorOfQueries = 16;
     private const int RequestsPerRound = 16;
     private const int SlowRoundsUntilLimit = 2;
     private const int SteadyRoundsUntilUsual = 3;
     private const double TypicalQuantile = 0.7;
 
+    // So many requests may run whatever their rate.
+    private const int FreeInRoute = 8;
+    private const int FreeInService = 128;
+
     // Times that differ by less than this factor count as alike.
     private const double Noise = 1.25;
+
+    private readonly KnownRate _rate = new(service.Budget);
 
     // The present round.
     private readonly List<TimeSpan> _times = [];
@@ -40,52 +46,90 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
     private MonotonicTime _queuedAt;
     private MonotonicTime _endedAt;
     private MonotonicTime _answeredInTimeAt;
-    private bool _isOfHotEntity;
 
-    public TimeSpan Budget => budget;
+    // Until then a recent answer in about the usual time shows that the cluster is not drowning.
+    private MonotonicTime _keepsUpUntil;
+
+    // Whether it is slow because of a far costlier route.
+    private bool _isVictim;
+
+    public TimeSpan Budget => service.Budget;
 
     public int Value { get; private set; } = None;
 
-    /// <summary>Whether the load is known to be what slows the requests down. Nothing is refused before that.</summary>
     public bool IsProven { get; private set; }
 
-    /// <summary>For how long a running request counts against the limit.</summary>
-    public TimeSpan LongestHold => Max(budget, _typical * 3);
+    /// <summary>Whether its requests search and call no handler. All their time is then work of the cluster, so a few may be too many.</summary>
+    public bool OnlyQueries { get; set; }
 
-    private TimeSpan ShortestRound => budget / 4;
+    public TimeSpan LongestHold => OnlyQueries && !(_usual < ShortestRound) ? Budget * 4 : Max(Budget, _typical * 3);
+
+    private TimeSpan ShortestRound => Budget / 4;
 
     /// <summary>So many requests would end within a round even if they ran one after another.</summary>
-    private int Floor => _quickest is { } quickest ? (int)Math.Clamp(ShortestRound / quickest, LowestFloor, HighestFloor) : HighestFloor;
-
-    /// <summary>The calls of one entity take turns, so its limit needs no proof.</summary>
-    public RunningLimit ForHotEntity(MonotonicTime now) => new(budget, new CostlyRoute())
-    {
-        Value = FirstOfHotEntity,
-        IsProven = true,
-        _isOfHotEntity = true,
-        _usual = _usual,
-        _quickest = _quickest is { } quickest ? Max(quickest, ShortestRound / LowestFloor) : null,
-        _roundBegan = now,
-    };
+    private int Floor => OnlyQueries
+        ? (int)Math.Clamp(ShortestRound / _quickest ?? 1, 1, HighestFloorOfQueries)
+        : (int)Math.Clamp(ShortestRound / _quickest ?? HighestFloor, LowestFloor, HighestFloor);
 
     public void OnArrival() => _arrivals++;
 
-    /// <summary>Requests wait because of the limit.</summary>
-    public void OnQueue(MonotonicTime now) => _queuedAt = now;
+    public bool TryBegin(Ticket ticket, int running, MonotonicTime now)
+    {
+        IsProven &= Value != None || now - _queuedAt < Budget * 4;
+        bool mayBegin = Value == None ? (_rate.TryTake(now) && now < _keepsUpUntil) || AreFew(running, now) : running < Value;
+        if (mayBegin)
+        {
+            service.OnBegun(ticket);
+        }
 
-    /// <summary>A request has waited beyond the budget and got no answer, so a refusal would have served its caller better.</summary>
-    public void OnWaitedInVain() => IsProven = Value != None;
+        return mayBegin;
+    }
 
-    public void Record(MonotonicTime began, TimeSpan took, bool isAnswered, MonotonicTime now)
+    public void OnQueue(MonotonicTime since, MonotonicTime now, bool isShedding)
+    {
+        _queuedAt = now;
+        if (Value != None && !isShedding)
+        {
+            LiftIfSilent(since, now);
+        }
+    }
+
+    public void OnWaitedInVain(MonotonicTime now)
+    {
+        IsProven = true;
+        if (OnlyQueries && Value == None)
+        {
+            Lower(0, now);
+        }
+    }
+
+    public void OnEnded(MonotonicTime began, TimeSpan took, bool isAnswered, MonotonicTime now, bool isShedding)
+    {
+        Record(began, took, isAnswered, now);
+        Adjust(now, isShedding);
+    }
+
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
+
+    private bool AreFew(int running, MonotonicTime now) => OnlyQueries
+        ? running < Math.Max(LowestFloor, Floor)
+        : running < FreeInRoute || service.CountRecent(now) < (IsProven ? FreeInService / 4 : FreeInService);
+
+    private void Record(MonotonicTime began, TimeSpan took, bool isAnswered, MonotonicTime now)
     {
         _endedAt = now;
         if (isAnswered)
         {
+            _rate.OnAnswer(now);
             _times.Add(Max(took, TimeSpan.FromTicks(1)));
             _begunUnderLimit += began >= _changedAt ? 1 : 0;
-            _answeredInTimeAt = took <= budget ? now : _answeredInTimeAt;
+            _answeredInTimeAt = took <= Budget ? now : _answeredInTimeAt;
+            if (_usual is { } usual && (took <= (usual * Noise) + (Budget / 2) || _isVictim))
+            {
+                _keepsUpUntil = now + ShortestRound + usual;
+            }
         }
-        else if (took > budget)
+        else if (took > Budget)
         {
             _unanswered++;
             _givenUpAfter = took;
@@ -93,9 +137,9 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
     }
 
     /// <summary>An overloaded cluster still answers. Silence means a failover or a long handler, and a limit helps with neither.</summary>
-    public void LiftIfSilent(MonotonicTime waitingSince, MonotonicTime now)
+    private void LiftIfSilent(MonotonicTime waitingSince, MonotonicTime now)
     {
-        if (now - MonotonicTime.Max(_endedAt, waitingSince) > Max(budget, _usual.GetValueOrDefault() * 3))
+        if (!OnlyQueries && now - MonotonicTime.Max(_endedAt, waitingSince) > Max(Budget, _usual.GetValueOrDefault() * 3))
         {
             _usual = IsProven ? _usual : _typical;
             Lift();
@@ -103,16 +147,16 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
     }
 
     /// <summary>Ends the round, if it has lasted long enough.</summary>
-    public void Adjust(MonotonicTime now, bool isShedding)
+    private void Adjust(MonotonicTime now, bool isShedding)
     {
         TimeSpan lasted = now - _roundBegan;
         TimeSpan length = Value == None ? ShortestRound : Max(ShortestRound, _usual.GetValueOrDefault());
-        if (lasted < length || _times.Count + _unanswered < (lasted < budget ? RequestsPerRound : LowestFloor))
+        if (lasted < length || _times.Count + _unanswered < (lasted < Budget ? RequestsPerRound : LowestFloor))
         {
             return;
         }
 
-        if (_unanswered > _times.Count && now - _answeredInTimeAt > budget * 2)
+        if (_unanswered > _times.Count && now - _answeredInTimeAt > Budget * 2)
         {
             // Callers leave before their answers come, as after a start in the middle of a surge.
             Lower(0, now);
@@ -131,22 +175,23 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
         _roundBegan = now;
     }
 
-    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
-
     private void Judge(TimeSpan lasted, MonotonicTime now, bool isShedding)
     {
         _times.Sort();
         _typical = _times[(int)(_times.Count * TypicalQuantile)];
         _usual = UsualAfter(lasted);
         _quickest = _quickest < _times[0] ? _quickest : _times[0];
+        bool isUnstrained = _queuedAt > _roundBegan && _typical < (_usual * Noise) + (Budget / 20) && !OnlyQueries;
+        _rate.DoublesUntil = isUnstrained ? now + Budget : now;
+
         double perSecond = _arrivals / lasted.TotalSeconds;
         if (_queuedAt > _roundBegan || _typical > (_usual * Noise) + ShortestRound)
         {
-            costly.OnSlow(_quickest.Value, perSecond, now, until: now + (budget * 2));
+            service.Costly.OnSlow(_quickest.Value, perSecond, now, until: now + (Budget * Math.Clamp(2 * lasted / Budget, 2, 16)));
         }
 
-        bool isVictim = costly.IsAnother(_quickest.Value, perSecond, now) && _typical < budget * 3;
-        if (isVictim && !isShedding)
+        _isVictim = service.Costly.IsAnother(_quickest.Value, perSecond, now) && _typical < Budget * 3;
+        if (_isVictim && !isShedding)
         {
             Lift();
         }
@@ -160,14 +205,14 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
     private void Change(TimeSpan lasted, MonotonicTime now, bool isShedding)
     {
         // A route that sheds keeps the cluster's queues shorter than the other routes tolerate, so they need no limit.
-        TimeSpan allowed = (_usual!.Value * Noise) + (budget / (isShedding ? 5 : 3));
+        TimeSpan allowed = (_usual!.Value * Noise) + (Budget / (isShedding ? 5 : 3));
 
         // While some requests pass without a wait, the slow ones wait for their own entity, shard or handler.
-        TimeSpan allowedOfQuickest = (_quickest!.Value * Noise) + (budget / 50);
+        TimeSpan allowedOfQuickest = (_quickest!.Value * Noise) + (Budget / 50);
         double room = Math.Max(allowed / _typical, allowedOfQuickest / _times[0]);
         if (room >= 1)
         {
-            Raise(room, now);
+            Raise(room, now, isShedding);
         }
         else if (Value != None && StaysSlowUnderLimit())
         {
@@ -199,7 +244,8 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
     /// <summary>Fewer requests are no quicker, so the cause is a slower handler or disk, or the load of others.</summary>
     private void AcceptAsUsual()
     {
-        _usual = _typical;
+        // In an overload, part of the time is the limit's own queue in the cluster.
+        _usual = IsProven ? (_usual + _typical) / 2 : _typical;
         _steady = default;
         if (!IsProven)
         {
@@ -214,7 +260,7 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
         Value = Math.Max(Floor, (int)(Value == None ? wanted : Math.Clamp(wanted, Value / 2.0, Value)));
     }
 
-    private void Raise(double room, MonotonicTime now)
+    private void Raise(double room, MonotonicTime now, bool isShedding)
     {
         _slowRounds = 0;
         _steady = default;
@@ -223,14 +269,19 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
             return;
         }
 
+        if (isShedding)
+        {
+            _rate.ForgetHighest();
+        }
+
         IsProven |= _typical * Noise < _slowestUnderLimit;
         if (_queuedAt >= _roundBegan)
         {
             // Other routes and nodes see the same room, so it takes only half.
             _changedAt = now;
-            Value = (int)Math.Min((Value * Math.Min(1.5, (1 + room) / 2)) + (Floor / LowestFloor), AdmissionRule.MaxWaiting);
+            Value = (int)Math.Min((Value * Math.Min(1.5, (1 + room) / 2)) + Math.Max(1, Floor / LowestFloor), AdmissionRule.MaxWaiting);
         }
-        else if (now - _queuedAt > budget * 4)
+        else if (now - _queuedAt > Budget * 4)
         {
             Lift();
         }
@@ -238,11 +289,6 @@ internal sealed class RunningLimit(TimeSpan budget, CostlyRoute costly)
 
     private void Lift()
     {
-        if (_isOfHotEntity)
-        {
-            return;
-        }
-
         Value = None;
         IsProven = false;
         _slowRounds = 0;
