@@ -19,7 +19,7 @@ public sealed class EditedTypesTests
         type.Members = after;
         types.Review();
 
-        Assert.Equal(needsRestart, types.Obstacle?.Contains("Account. Restart", StringComparison.Ordinal) == true);
+        Assert.Equal(needsRestart, types.FindObstacle()?.Contains("Account. Restart", StringComparison.Ordinal) == true);
     }
 
     public sealed class Account

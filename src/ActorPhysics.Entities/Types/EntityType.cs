@@ -328,7 +328,7 @@ internal sealed class EntityType
 
     private static void RequireUnedited()
     {
-        if (EditedTypes.OfProcess?.Obstacle is { } obstacle)
+        if (EditedTypes.OfProcess?.FindObstacle() is { } obstacle)
         {
             throw new EntityException(EntityFailure.NotStorable, obstacle);
         }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Reflection;
 using System.Reflection.Metadata;
 using ActorPhysics.Serialization;
@@ -10,26 +11,45 @@ namespace ActorPhysics.Serialization;
 /// <summary>Notices when hot reload changes a type that was described once and for all, whose new members would not be stored. Thread-safe.</summary>
 public sealed class EditedTypes
 {
+    // Each look for added fields throws, which a debugger would show.
+    private static readonly bool LooksAhead = Environment.GetEnvironmentVariable("DOTNET_WATCH") == "1";
+
+    private readonly ConcurrentDictionary<Module, AddedFields> _modules = new();
     private readonly ConcurrentDictionary<Type, HashSet<string>> _members = new();
-    private volatile string? _obstacle;
+    private volatile Type? _edited;
 
     /// <summary>Null in a process without hot reload.</summary>
     public static EditedTypes? OfProcess { get; } = MetadataUpdater.IsSupported ? new() : null;
 
-    /// <summary>Why nothing may be stored until a restart; null while no edit matters.</summary>
-    public string? Obstacle => _obstacle;
-
     /// <summary>The runtime calls it by this name, after an edit.</summary>
     public static void UpdateApplication(Type[]? _) => OfProcess?.Review();
 
-    public void Watch(Type type) => _members.GetOrAdd(type, MembersOf);
-
-    public void Review()
+    public void Watch(Type type)
     {
-        if (_members.FirstOrDefault(known => !known.Value.SetEquals(MembersOf(known.Key))).Key is { } edited)
+        _members.GetOrAdd(type, MembersOf);
+        if (LooksAhead && type.Assembly.GetCustomAttribute<DebuggableAttribute>() is { IsJITOptimizerDisabled: true })
         {
-            _obstacle = $"Hot reload has changed the members of {edited.Name}. Restart the program, in 'dotnet watch' with Ctrl+R.";
+            _modules.GetOrAdd(type.Module, static module => new AddedFields(module));
         }
+    }
+
+    public void Review() => _edited ??= _members.FirstOrDefault(known => !known.Value.SetEquals(MembersOf(known.Key))).Key;
+
+    /// <summary>Why nothing may be stored until a restart; null while no edit matters.</summary>
+    public string? FindObstacle()
+    {
+        foreach (AddedFields fields in _modules.Values)
+        {
+            lock (fields)
+            {
+                while (fields.TakeOwner() is { } owner)
+                {
+                    _edited ??= _members.Keys.FirstOrDefault(known => TypeShape.Lineage(known).Any(owner.HasSameMetadataDefinitionAs));
+                }
+            }
+        }
+
+        return _edited is { } type ? $"Hot reload has changed the members of {type.Name}. Restart the program, in 'dotnet watch' with Ctrl+R." : null;
     }
 
     private static HashSet<string> MembersOf(Type type) =>
