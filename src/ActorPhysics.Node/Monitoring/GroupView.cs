@@ -18,7 +18,8 @@ internal sealed record LocalReplica(NodeStatus Node, GroupStatus Group, ReplicaS
         Group.LeaderReplica != ReplicaId.None && Status.Role is ReplicaRole.Leader or ReplicaRole.Follower or ReplicaRole.Learner or ReplicaRole.Witness;
 
     /// <summary>It was hosted for a change of members that has not begun, or was given up. It serves nobody, so nobody misses its leader.</summary>
-    public bool WaitsToJoin => Group is { LeaderEpoch.Value: 0, Configuration: { } known } && known.Find(Status.Replica) is null;
+    public bool WaitsToJoin => Group.Configuration is { } known && known.Find(Status.Replica) is null
+        && (Group.LeaderEpoch.Value == 0 || Status.Appended.Value == 0);
 
     public bool LacksLeader => NeedsLeader && !KnowsLeader && !WaitsToJoin;
 

@@ -58,9 +58,14 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         StoppedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
         : Node.Loop.Now < RejoinsUntil && Actor is null or { IsLost: true } or { MayBeReplaced: true } ? ReplicaFitness.Rejoining
         : Actor is { IsStopped: true } or { IsHalted: true } or { Snapshots.Refusal: not null } ? ReplicaFitness.Unfit
+        : IsLeftWaiting ? ReplicaFitness.Fit
         : IsResident && Actor is not ({ HasCaughtUp: true } or { NeverBegan: true }) ? ReplicaFitness.CatchingUp
         : (IsResident || RejoinsUntil is not null) && Actor is { MayBeReplaced: false } actor && (!actor.HasCaughtUp || MembersHere(actor) > 1) ? ReplicaFitness.Rejoining
         : ReplicaFitness.Fit;
+
+    /// <summary>A leader may begin to add a replica, and lose that change in a crash. The replica then never catches up.</summary>
+    private bool IsLeftWaiting => RejoinsUntil is null && Actor is { Boundaries.Appended.Value: 0, LeaderNode.Value: 0 } actor
+        && !actor.Configurations.Knows(Replica);
 
     /// <summary>Whether it has caught up and is a member, and the lost replica that it replaces is none any more.</summary>
     public bool HasJoined => Actor is { HasCaughtUp: true } actor && actor.Configurations.Newest.Find(Replica) is not null && MembersHere(actor) == 1;

@@ -114,6 +114,15 @@ public sealed class WorldKindsTests
     }
 
     /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public void A_replica_whose_leader_lost_the_change_that_would_add_it_does_not_hold_up_a_deployment()
+    {
+        SimulationResult result = SpaceRun.Execute(WorldSwarm.Draw(383489175634)).Outcome;
+
+        Assert.True(result.IsClean, $"{result.Diagnosis}");
+    }
+
     private static SimulationResult Run(Func<SpacePlan, bool> fits, bool withoutFaults = false)
     {
         SpacePlan plan = Enumerable.Range(1, 10_000).Select(seed => WorldSwarm.Draw((ulong)seed)).First(fits);
