@@ -8,6 +8,7 @@ internal static class Sdk
 {
     // Of all analyzers that packages bring, only those that generate sources which do not compile without them.
     private const string LoggingPackage = "Microsoft.Extensions.Logging.Abstractions/";
+    private const string WebFramework = "Microsoft.AspNetCore.App";
 
     private static readonly Lazy<string> LatestCompiler = new(FindCompiler);
 
@@ -22,11 +23,15 @@ internal static class Sdk
         ?? throw new MutantException($"there is no SDK with a test runner under {Root}");
 
     /// <summary>The assemblies of the framework and of the packages that mutated projects use. Some of Akka.NET's dependencies redefine the compiler's attributes.</summary>
-    public static IEnumerable<string> PlatformAssemblies() => ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+    public static IEnumerable<string> PlatformAssemblies(bool withAkka) => ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
         .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
         .Where(path => Path.GetFileName(path) != "System.Linq.Async.dll") // It repeats the framework's operators, which makes their calls ambiguous.
-        .Where(path => Path.GetFileName(path).Split('.')[0]
-            is "System" or "Microsoft" or "Cronos" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib");
+        .Where(path => Path.GetFileName(path).Split('.')[0] switch
+        {
+            "System" or "Microsoft" or "Cronos" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib" => true,
+            "Akka" or "DotNetty" or "Hyperion" or "LanguageExt" or "Newtonsoft" or "Reactive" or "linq2db" => withAkka,
+            _ => false,
+        });
 
     /// <summary>The generators that a project's sources need: those of the framework, and one more if it writes logs.</summary>
     public static IEnumerable<string> GeneratorsOf(string projectFolder) => [.. LoggingGenerators(projectFolder), .. FrameworkGenerators()];
@@ -50,7 +55,11 @@ internal static class Sdk
             return newest is null ? [] : [Path.Combine(packages, folder, newest)];
         }
 
-        return [];
+        // A project on ASP.NET Core has the generator from there.
+        string? web = Latest(Path.Combine(Root, "packs", $"{WebFramework}.Ref"), "analyzers/dotnet/cs/Microsoft.Extensions.Logging.Generators.dll");
+        bool isOnWeb = assets.RootElement.GetProperty("project").GetProperty("frameworks").EnumerateObject()
+            .Any(target => target.Value.TryGetProperty("frameworkReferences", out JsonElement used) && used.TryGetProperty(WebFramework, out _));
+        return isOnWeb && web is not null ? [web] : [];
     }
 
     private static IEnumerable<string> FrameworkGenerators()

@@ -149,6 +149,7 @@ public sealed class AdmissionRuleTests
         _service.Run();
 
         Assert.Equal(0, cheap.Refused);
+        Assert.DoesNotContain(cheap.Results, each => each is { Asked: > 4000, Queued: > 0 });
         Assert.InRange(cheap.Answered(10_000, 20_000).Max(), 0, 500);
         Assert.InRange(costly.Answered(10_000, 20_000).Length, 280, 400);
     }

@@ -31,6 +31,18 @@ public sealed class TransferTests
     }
 
     [Fact]
+    public void A_leader_that_steps_down_needs_no_write_for_it_and_takes_no_more_commands()
+    {
+        ReplicaUnderTest leader = Committed();
+
+        leader.Step(new StepDownRequested(leader.Now));
+        Assert.Empty(leader.Effects.OfType<Persist>());
+
+        leader.Write("x");
+        Assert.Equal(Refusal.NotLeader, leader.Single<RefuseRequests>().Refusal);
+    }
+
+    [Fact]
     public void While_its_target_catches_up_the_leader_takes_no_command_and_reads_by_its_lease()
     {
         ReplicaUnderTest leader = Committed();

@@ -109,7 +109,7 @@ public sealed class SickNodeTests
 
     /// <summary>A primary commits nothing without its own disk, so its transfer never ends.</summary>
     [Fact]
-    public void A_stalled_primary_that_cannot_hand_over_steps_down() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
+    public void A_stalled_primary_is_replaced() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
     {
         var control = new ControlClient(world.Connect(world.Leader));
         world.Await(control.CreateSpaceAsync(world.Run.OtherSpace with { InitialShards = 1, Quorums = new AssignedShape(2) }));
