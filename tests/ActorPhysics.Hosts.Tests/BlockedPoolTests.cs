@@ -42,13 +42,17 @@ public sealed class BlockedPoolTests
 
         await BlockedPool.RunAsync(() =>
         {
-            Assert.All(Enumerable.Range(0, 12), number => Assert.Null(Register($"{number}", name: $"user {number}")));
+            for (int number = 0; number < 12; number++)
+            {
+                Assert.Null(Register($"{number}", name: $"user {number}"));
+            }
+
             Assert.IsType<RefusedException>(Register("late", name: "user 0"));
 
             var timer = new LoopTimer(core.Loop);
             core.Loop.Post(timer);
             Assert.True(BlockedPool.ResultOf(timer.Fired.Task));
-            Assert.All(heartbeats, lookUp => Assert.NotNull(BlockedPool.ResultOf(lookUp()).Subject));
+            heartbeats.ForEach(lookUp => Assert.NotNull(BlockedPool.ResultOf(lookUp()).Subject));
         });
 
         Exception? Register(string id, string name) => BlockedPool.ResultOf(connection.RunAsync(() =>
