@@ -63,6 +63,9 @@ internal static class EntityRequests
     /// <summary>From this version on, an answer keeps its step's tag, owed work keeps its last failure, and an entity can be paused.</summary>
     public const int ProcessVersion = 12;
 
+    /// <summary>From this version on, an erasure can keep an anonymous state. docs/formats.md lists all that it adds.</summary>
+    public const int KeptStateVersion = 13;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
