@@ -46,18 +46,25 @@ public sealed class WriteStallTests : IDisposable
         const int Mebibyte = 1024 * 1024;
         const int Values = 36;
         long mostWaitingBytes = (_replica.Node.LogBytesPerSnapshot / 2) + (32 * Mebibyte);
-        Task step;
+        Task<long> peakBytes;
         using (new WriteStall(_replica.Database))
         {
             await WithoutBlocking(() => Change(seed: 1));
-            step = Task.Run(() => Enumerable.Range(0, Values).ToList().ForEach(key => _replica.Store.Put([(byte)key], new byte[Mebibyte])));
-            await Eventually.HoldsAsync(() => Task.FromResult(step.IsCompleted || _replica.Store.WaitingBytes >= mostWaitingBytes));
-            Assert.InRange(_replica.Store.WaitingBytes, 1, Values * Mebibyte);
+
+            // Added keys wait under a bound of their own, until this puts them among the other changes.
+            _replica.Database.WriteChanges();
+            peakBytes = Task.Run(() => Enumerable.Range(0, Values).Max(WaitingBytesAfterPut));
+            await Eventually.HoldsAsync(() => Task.FromResult(peakBytes.IsCompleted || _replica.Store.WaitingBytes >= mostWaitingBytes));
         }
 
-        await step;
-        Assert.InRange(_replica.Store.WaitingBytes, 0, mostWaitingBytes);
+        Assert.InRange(await peakBytes, mostWaitingBytes - (2 * Mebibyte), mostWaitingBytes);
         Assert.Equal(_model.Count + Values, _replica.Store.Count);
+
+        long WaitingBytesAfterPut(int key)
+        {
+            _replica.Store.Put([(byte)key], new byte[Mebibyte]);
+            return _replica.Store.WaitingBytes;
+        }
     }
 
     private static Task<T> WithoutBlocking<T>(Func<T> work) => Task.Run(work).WaitAsync(Eventually.Patience / 4);
