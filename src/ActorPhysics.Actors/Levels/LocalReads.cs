@@ -206,9 +206,20 @@ internal sealed class LocalReads
 
     private bool TryServe(Read read, bool isLate)
     {
+        if (Engine.Ports.ReadBudget?.IsSpent(read.Scope) == true)
+        {
+            if (isLate)
+            {
+                _host.Refuse(read.Request, ResponseOutcome.Overloaded, "too many costly reads wait at this replica");
+            }
+
+            return isLate;
+        }
+
         // A transaction may be acknowledged while it still holds its locks here, so every level waits for them.
         using var answer = new PooledBuffer(maxBytes: Array.MaxLength);
         QueryOutcome outcome;
+        MonotonicTime began = Engine.Ports.Clock.Now;
         try
         {
             outcome = Engine.State.Query(read.Query, read.Scope, answer, isLinearizable: true);
@@ -227,6 +238,7 @@ internal sealed class LocalReads
             return false;
         }
 
+        Engine.Ports.ReadBudget?.Charge(read.Scope, Engine.Ports.Clock.Now.Since(began));
         ReadOnlySpan<byte> token = read.Token is null ? default : TokenRules.Issue(_host.Cluster, _replica).Bytes;
         ReadOnlyMemory<byte> proof = read.Level == ConsistencyLevel.BoundedStaleness ? Proof.Certificate : CommitProof();
         _host.Respond(read.Request, ResponseTo(read, ResponseOutcomes.Of(outcome)) with { Result = answer.WrittenSpan, Token = token }, proof);

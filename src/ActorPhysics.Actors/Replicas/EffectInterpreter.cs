@@ -35,7 +35,6 @@ internal sealed class EffectInterpreter(
     private LogIndex _restored = state.Applied.Index;
     private readonly Queue<(RecordNumber After, IReadOnlyList<LineMessage> Messages)> _gated = new();
     private readonly AppliedBatch _results = new();
-    private readonly PooledBuffer _answer = new(maxBytes: Array.MaxLength);
 
     // The batch's records. They are copied only if a second step adds some.
     private Persist? _firstPersist;
@@ -147,8 +146,7 @@ internal sealed class EffectInterpreter(
                 _toApply = apply;
                 break;
             case ServeReads serve:
-                Serve(serve);
-                _answer.Dispose();
+                engine.Reads.Serve(serve);
                 break;
             case RefuseRequests refuse:
                 Refuse(refuse);
@@ -384,60 +382,6 @@ internal sealed class EffectInterpreter(
         {
             ports.Replies.Applied(waiting[i], engine.Locks.OnApplied(waiting[i], _results[ordinal]), frontier, proof);
             ordinal = ordinal.Next;
-        }
-    }
-
-    private void Serve(ServeReads serve)
-    {
-        Invariant.Require(State.Applied.Index >= serve.Frontier, "ReadFrontier", (serve, State),
-            static x => $"a read of frontier {x.serve.Frontier} meets a state at {x.State.Applied}");
-        ReadOnlyMemory<byte> proof = serve.Certificate is { } certificate ? ProofCodec.Encode(certificate) : default;
-        Coordinate frontier = serve.Certificate?.Coordinate ?? State.Applied;
-        ulong lag = serve.Level == ReadLevel.Follower ? engine.Boundaries.Committed.DistanceFrom(serve.Frontier) : 0;
-        foreach (RequestToken token in serve.Requests)
-        {
-            if (!intake.TryTakeRead(token, out RequestIntake.PendingRead read))
-            {
-                throw new InvariantViolationException("ClosedEffects", "a command's request was served as a read");
-            }
-
-            if (State.IsLogOnly || Halt is not null)
-            {
-                ports.Replies.Refused(read.Request, Refusal.Unavailable, HintAt(engine.Leader), State.IsLogOnly ? "a witness keeps no state" : "the replica is halted");
-                continue;
-            }
-
-            if (serve.Level == ReadLevel.Follower && engine.Results is { IsReplaying: true })
-            {
-                ports.Replies.Refused(read.Request, Refusal.Unavailable, HintAt(engine.Leader), "the replica is replaying its log");
-                continue;
-            }
-
-            if (read is { Level: LevelRequests.CertificateOnly, Query.IsEmpty: true })
-            {
-                ports.Replies.Served(read.Request, QueryOutcome.Answered, [], read.Level, frontier, lag, proof);
-                continue;
-            }
-
-            _answer.Clear();
-            QueryOutcome outcome = read.Moment is { } moment
-                ? State.QueryAt(moment, read.Query.Span, read.Scope, _answer)
-                : State.Query(read.Query.Span, read.Scope, _answer, isLinearizable: serve.Level != ReadLevel.Follower);
-            if (!serve.AnswerBefore.IsNever && ports.Clock.Now >= serve.AnswerBefore)
-            {
-                ports.Replies.Refused(read.Request, Refusal.NoLease, HintAt(engine.Leader), detail: null);
-                continue;
-            }
-
-            // No lock ends while a backup pauses the log, and the backup itself waits for a read.
-            if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0
-                && engine.BlockedReads.TryAdd(read, frontier, proof, serve.AnswerBefore, State.Queries.PassesLaterLocks(read.Query.Span)))
-            {
-                engine.Locks.DrainFor(read.Query.Span);
-                continue;
-            }
-
-            ports.Replies.Served(read.Request, outcome, _answer.WrittenSpan, read.Level, frontier, lag, proof);
         }
     }
 

@@ -7,6 +7,7 @@ using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Replicas.Prefetching;
+using ActorPhysics.Actors.Replicas.Reads;
 using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
@@ -109,6 +110,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         var ports = new ReplicaPorts(_log, (IReplicaSnapshots?)_checkedSnapshots ?? Snapshots, transport, _timers, host.Replies, host.Observer, host.Clock)
         {
             Capacity = replica.Capacity,
+            ReadBudget = new ReadBudget(this, settings.Loop),
             ResultCheck = replica.ResultCheck,
         };
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
+using ActorPhysics.Actors.Replicas.Reads;
 using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Boundaries;
@@ -50,6 +51,7 @@ public sealed class ReplicaEngine
         _intake = new RequestIntake(intake);
         Locks = new LockQueue(this, _intake, ports);
         BlockedReads = new BlockedReads(ports, _replica);
+        Reads = new ReadServer(this, _intake, ports);
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
         Results = ports.ResultCheck is { } check ? new ReplicaResults(this, self, check, _interpreter.Orders) : null;
         EffectSalt = new EffectSalt(this, self, randomSeed);
@@ -60,6 +62,7 @@ public sealed class ReplicaEngine
     internal LineReplica Stepper => _replica;
     internal LockQueue Locks { get; }
     internal BlockedReads BlockedReads { get; }
+    internal ReadServer Reads { get; }
     internal Admission Admission { get; }
     internal EffectSalt EffectSalt { get; }
 
@@ -296,6 +299,7 @@ public sealed class ReplicaEngine
 
         _replica.Abandon(_effects);
         Dispatch();
+        Reads.RefuseAll();
         BlockedReads.RefuseAll();
     }
 
@@ -318,6 +322,7 @@ public sealed class ReplicaEngine
     {
         Admission.RaiseVersionIfSupported();
         Locks.Advance();
+        Reads.Resume();
         if (BlockedReads.HasExpired)
         {
             BlockedReads.Retry(State);

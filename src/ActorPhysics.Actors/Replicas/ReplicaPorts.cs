@@ -37,6 +37,9 @@ public sealed record ReplicaPorts(
     /// <inheritdoc cref="ReplicaSettings.Capacity"/>
     internal INodeCapacity? Capacity { get; init; }
 
+    /// <summary>Null if all reads are answered at once.</summary>
+    internal Reads.ReadBudget? ReadBudget { get; init; }
+
     /// <inheritdoc cref="ReplicaSettings.ResultCheck"/>
     internal Results.ResultCheckSettings? ResultCheck { get; init; }
 }

@@ -90,6 +90,9 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
 
     LogTime IReplicaClock.WallTime => new(1_000);
 
+    /// <summary>Lets time pass within the loop's turn.</summary>
+    public void Pause(TimeSpan time) => _paused += time;
+
     public void MakeDurable()
     {
         Journal.CompleteAll();

@@ -59,7 +59,21 @@ internal sealed class BlockedReads(ReplicaPorts ports, LineReplica replica)
             Blocked blocked = _reads.Dequeue();
             answer.Clear();
             bool hasOutwaited = state.Queries.HasOutwaitedLocks(blocked.Read.Query.Span, blocked.Frontier.Index);
+
+            // Such a scan meets no lock again, so it loses nothing by waiting. Any other read must take its chance now.
+            if (hasOutwaited && ports.ReadBudget?.IsSpent(blocked.Read.Scope) == true)
+            {
+                Enqueue(blocked);
+                continue;
+            }
+
+            MonotonicTime began = ports.Clock.Now;
             QueryOutcome outcome = state.Query(blocked.Read.Query.Span, blocked.Read.Scope, answer, isLinearizable: !hasOutwaited);
+            if (outcome != QueryOutcome.KeyLocked)
+            {
+                ports.ReadBudget?.Charge(blocked.Read.Scope, ports.Clock.Now.Since(began));
+            }
+
             if (!blocked.LeaseEnd.IsNever && !HoldsLeaseFor(blocked))
             {
                 ports.Replies.Refused(blocked.Read.Request, Refusal.NoLease, default, "the lease ended while the read waited for a lock");
