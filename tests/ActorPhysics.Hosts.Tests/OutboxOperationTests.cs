@@ -8,7 +8,10 @@ using ActorPhysics.Akka;
 using ActorPhysics.Akka.Effects;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Effects;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
@@ -35,6 +38,24 @@ public sealed class OutboxOperationTests : IDisposable
     private volatile bool _isMended;
 
     public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public async Task A_shard_that_is_merged_during_a_survey_is_left_out()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1).StartAsync();
+        await cluster.UntilRegisteredAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var control = new ControlClient(client);
+        await control.CreateSpaceAsync(new SpaceSettings { Name = "two", Specification = "kv", InitialShards = 2, Replicas = 1 });
+        var readers = await OutboxClient.FindAllAsync(client, most: 0, CancellationToken.None);
+        GroupId merged = readers.Max(each => each.Group);
+
+        Assert.Equal(ControlOutcome.Done, (await control.MergeAsync("two", new ShardId(1))).Outcome);
+        await HostCluster.UntilAsync(async () => (await OutboxClient.FindAllAsync(client, most: 0, CancellationToken.None)).Count < readers.Count);
+
+        await Assert.AllAsync(readers, async each => Assert.Equal(each.Group == merged, await each.Read() is null));
+    }
 
     [Theory]
     [BothHosts]

@@ -50,7 +50,11 @@ internal sealed record OutboxScope(ClusterAccess Access, Option<ulong?> Group, O
         {
             try
             {
-                OutboxPage page = await each.Read().ConfigureAwait(false);
+                if (await each.Read().ConfigureAwait(false) is not { } page)
+                {
+                    return;
+                }
+
                 lock (pages)
                 {
                     pages[each.Group] = page;

@@ -25,9 +25,12 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     {
         ArgumentNullException.ThrowIfNull(client);
         ImmutableSortedDictionary<GroupId, OutboxPage>.Builder pages = ImmutableSortedDictionary.CreateBuilder<GroupId, OutboxPage>();
-        foreach ((GroupId group, Func<Task<OutboxPage>> read) in await FindAllAsync(client, most, cancellation).ConfigureAwait(false))
+        foreach ((GroupId group, Func<Task<OutboxPage?>> read) in await FindAllAsync(client, most, cancellation).ConfigureAwait(false))
         {
-            pages[group] = await read().ConfigureAwait(false);
+            if (await read().ConfigureAwait(false) is { } page)
+            {
+                pages[group] = page;
+            }
         }
 
         return pages.ToImmutable();
@@ -64,7 +67,8 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     public Task ResumeAsync(string? queue, CancellationToken cancellation = default) => Orders(cancellation).SetPausedAsync(queue, isPaused: false);
 
     /// <summary>The groups that have an outbox, each with the way to read it.</summary>
-    internal static async Task<List<(GroupId Group, Func<Task<OutboxPage>> Read)>> FindAllAsync(
+    /// <returns>Readers, each of which returns null if its group has ended meanwhile, as in a merge.</returns>
+    internal static async Task<List<(GroupId Group, Func<Task<OutboxPage?>> Read)>> FindAllAsync(
         ActorPhysicsClient client, int most, CancellationToken cancellation)
     {
         ImmutableArray<NodeReport> reports = await client.StatusAsync(cancellation: cancellation).ConfigureAwait(false);
@@ -83,8 +87,20 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
             .Distinct();
         return [.. groups.Select(group => (group, ReaderOf(group)))];
 
-        Func<Task<OutboxPage>> ReaderOf(GroupId group) =>
-            () => new OutboxClient(client, group).ReadAsync(MembershipView.Of(group, reports), most, cancellation);
+        Func<Task<OutboxPage?>> ReaderOf(GroupId group) =>
+            () => new OutboxClient(client, group).ReadUnlessEndedAsync(MembershipView.Of(group, reports), most, cancellation);
+    }
+
+    private async Task<OutboxPage?> ReadUnlessEndedAsync(MembershipView? known, int most, CancellationToken cancellation)
+    {
+        try
+        {
+            return await ReadAsync(known, most, cancellation).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.NoSuchGroup)
+        {
+            return null;
+        }
     }
 
     private async Task<OutboxPage> ReadAsync(MembershipView? known, int most, CancellationToken cancellation)
@@ -152,9 +168,9 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         }
     }
 
-    /// <summary>Whether the node has handed over or died since the survey. The request then had no effect.</summary>
-    private static bool HasLostLeader(Exception fault) =>
-        fault is DialException or RequestRefusedException { Outcome: ResponseOutcome.NotLeader or ResponseOutcome.Unavailable };
+    /// <summary>Whether the node has handed over, died or given up its replica since the survey. The request then had no effect.</summary>
+    private static bool HasLostLeader(Exception fault) => fault is DialException
+        or RequestRefusedException { Outcome: ResponseOutcome.NotLeader or ResponseOutcome.Unavailable or ResponseOutcome.NoSuchGroup };
 
     private static NodeAddress? LeaderIn(MembershipView view) =>
         NodeAddress.TryParse(view.Nodes.FirstOrDefault(node => node.Node == view.Leader).Address, out NodeAddress? address) ? address : null;
