@@ -10,6 +10,9 @@ public abstract class RequestException(string message, Exception? inner = null) 
 {
     /// <summary>False if the command was not applied and never will be. If true, calling again may apply it twice.</summary>
     public abstract bool MayHaveTakenEffect { get; }
+
+    /// <summary>The node's reason, if the last answer was that it cannot serve the request yet; otherwise null.</summary>
+    internal string? PutOffBecause { get; set; }
 }
 
 /// <summary>Why a client stopped waiting for a command.</summary>

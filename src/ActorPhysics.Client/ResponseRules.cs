@@ -69,6 +69,7 @@ internal sealed class ResponseRules(ClientCore core)
         }
 
         request.LastTrouble = $"{connection.Link.Address}: {response.Outcome}. {Reason(response)}";
+        request.PutOffBecause = response.Outcome == ResponseOutcome.Unavailable ? Reason(response) : null;
         if (Answer(connection.Link, request, response) is not { } failure)
         {
             return null;

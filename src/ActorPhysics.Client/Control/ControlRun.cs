@@ -67,15 +67,10 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             {
                 return (null, new ControlResult(ControlOutcome.Refused, refusal.Message));
             }
-            catch (RequestException failure) when (!IsOver && failure.Message.Contains(SpaceRules.AwaitsNodes, StringComparison.Ordinal))
+            catch (RequestException failure) when (!IsOver && failure.PutOffBecause is { } reason && MaySendAgain(command, failure))
             {
-                // That may take longer than one request lasts. Creating a space twice does no harm.
-                Report($"waits: {SpaceRules.AwaitsNodes}");
-                continue;
-            }
-            catch (RequestException failure) when (!IsOver && IsSplitPutOff(failure))
-            {
-                Report($"waits: {HandoffRules.AwaitsNodes}");
+                // The wait for the new groups' nodes may take longer than one request lasts.
+                Report($"waits: {reason}");
                 continue;
             }
             catch (RequestException failure) when (failure.MayHaveTakenEffect)
@@ -128,7 +123,7 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
         return new ControlResult(ControlOutcome.UnderWay, $"timed out waiting; {afterTimeout}. {(last.Length > 0 ? last : _said)}".TrimEnd());
     }
 
-    /// <summary>A split that may have been accepted is never sent again, since it would divide the shard once more.</summary>
-    private static bool IsSplitPutOff(RequestException failure) =>
-        !failure.MayHaveTakenEffect && failure.Message.Contains(HandoffRules.AwaitsNodes, StringComparison.Ordinal);
+    /// <summary>Creating a space twice does no harm. A split that may have been accepted would divide the shard once more.</summary>
+    private static bool MaySendAgain(ConfigCommand command, RequestException failure) =>
+        command is CreateSpace || (command is SplitShard && !failure.MayHaveTakenEffect);
 }

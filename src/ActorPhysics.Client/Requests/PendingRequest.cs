@@ -154,6 +154,9 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public MonotonicTime HeldUpSince;
     public string LastTrouble = string.Empty;
 
+    /// <inheritdoc cref="RequestException.PutOffBecause"/>
+    public string? PutOffBecause;
+
     public short Version => _completion.Version;
 
     public ValueTask<Reply<ReadOnlyMemory<byte>>> Task => new(this, _completion.Version);
@@ -225,7 +228,14 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public void Succeed(in Reply<ReadOnlyMemory<byte>> reply) => _reply = reply;
 
     /// <summary>As <see cref="Succeed"/>.</summary>
-    public void Fail(Exception failure) => _failure = failure is RequestTimedOutException ? StaleRefusal ?? failure : failure;
+    public void Fail(Exception failure)
+    {
+        _failure = failure is RequestTimedOutException ? StaleRefusal ?? failure : failure;
+        if (failure is RequestTimedOutException or OutcomeUnknownException { Cause: UnknownCause.Deadline })
+        {
+            ((RequestException)failure).PutOffBecause = PutOffBecause;
+        }
+    }
 
     /// <summary>Hands the noted outcome to the caller, whose code may run before this returns: never under the gate.</summary>
     public void Complete()
@@ -281,6 +291,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         TraceParent = null;
         CausalSession = null;
         StaleRefusal = null;
+        PutOffBecause = null;
         Kind = default;
         CommandKind = default;
         ReadLevel = default;

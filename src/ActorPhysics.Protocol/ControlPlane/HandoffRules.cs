@@ -9,7 +9,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// <summary>What the config group decides about keys that change their group. See docs/design/space-runtime.md for the stages.</summary>
 internal static class HandoffRules
 {
-    /// <summary>Begins the config leader's reason for putting <see cref="SplitShard"/> off. Clients recognize it, so it must not change.</summary>
+    /// <summary>Begins the config leader's reason for putting <see cref="SplitShard"/> off. Clients up to 0.5.0 depend on these words.</summary>
     public const string AwaitsNodes = "the new shard's nodes do not all answer";
 
     /// <summary>The nodes on which a split would found its group now; empty if it would be refused.</summary>

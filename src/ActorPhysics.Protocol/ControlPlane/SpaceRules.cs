@@ -9,7 +9,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// <summary>What the config group decides about spaces.</summary>
 internal static class SpaceRules
 {
-    /// <summary>Begins the config leader's reason for putting <see cref="CreateSpace"/> off. Clients recognize it, so it must not change.</summary>
+    /// <summary>Begins the config leader's reason for putting <see cref="CreateSpace"/> off. Clients up to 0.5.0 depend on these words.</summary>
     public const string AwaitsNodes = "too many nodes are silent and not yet noted as absent";
 
     public static (ConfigState, ConfigResult) Create(ConfigState state, CreateSpace command, in CommandPlace place)
