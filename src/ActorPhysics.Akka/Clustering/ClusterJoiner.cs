@@ -215,10 +215,17 @@ internal sealed class ClusterJoiner : UntypedActor, IWithTimers
             return;
         }
 
-        _rules.MayFoundAlone = _node!.IsFirstStart && now.Since(_began) >= AnswerWait;
+        _rules.MayFoundAlone = _settings.FormsAlone && _node!.IsFirstStart && now.Since(_began) >= AnswerWait;
         bool wasCampaigning = _rules.Campaign is not null;
         if (_rules.Advance(now))
         {
+            if (_rules.IsAlone && _others.Count > 0)
+            {
+                _log.Warning(
+                    "This node has no data and no votes, so it forms an Akka cluster alone unless a member answers. That is right for a new cluster. "
+                    + "If it has lost its disk and is cut off, singletons now run twice; node.forms-alone = off prevents that");
+            }
+
             // As the first seed node, Akka asks the others once more, and forms a cluster only if none is a member. It must not go on trying when the votes have run out.
             _isForming = true;
             _cluster.JoinSeedNodes(_others.Values.Prepend(_cluster.SelfAddress));

@@ -49,6 +49,9 @@ internal sealed class FormationRules(NodeId self, ImmutableSortedSet<NodeId> fou
     /// </summary>
     public bool MayFoundAlone { get; set; }
 
+    /// <summary>Whether it needs no votes.</summary>
+    public bool IsAlone => MayFoundAlone && self == founders.Min && !Waiters(WaiterKind.Holder).Any();
+
     /// <summary>When this node's campaign began, which also identifies it; null if there is none.</summary>
     public MonotonicTime? Campaign { get; private set; }
 
@@ -116,7 +119,7 @@ internal sealed class FormationRules(NodeId self, ImmutableSortedSet<NodeId> fou
     }
 
     // Lists of nodes can differ between nodes. The founders cannot, and a quorum of the config group stands in for them, since they can be replaced.
-    private bool IsQuorum(HashSet<NodeId> nodes) => (MayFoundAlone && self == founders.Min && !Waiters(WaiterKind.Holder).Any())
+    private bool IsQuorum(HashSet<NodeId> nodes) => IsAlone
         || ((!Registered.IsDefault || 2 * founders.Count(nodes.Contains) > founders.Count) && Electorate is var all && 2 * all.Count(nodes.Contains) > all.Count);
 
     private IEnumerable<NodeId> Waiters(WaiterKind kind) => _waiters.Where(each => each.Value.Kind == kind).Select(each => each.Key);

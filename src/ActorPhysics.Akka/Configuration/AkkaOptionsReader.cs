@@ -15,7 +15,7 @@ internal sealed class AkkaOptionsReader
     /// <summary>Settings of this host alone. <see cref="PhysicsSettings"/> and Akka read them.</summary>
     private static readonly string[] HostKeys =
     [
-        "node.restart-pause", "node.independent", "node.direct-link", "node.stays-in-minority", "node.needs-remote-tls",
+        "node.restart-pause", "node.independent", "node.direct-link", "node.stays-in-minority", "node.needs-remote-tls", "node.forms-alone",
         "persistence", "journal", "snapshot-store", "wal", "dispatcher",
     ];
 

@@ -38,6 +38,9 @@ public sealed record PhysicsSettings
     public required TimeSpan RestartPause { get; init; }
     internal bool HasDirectLink { get; init; }
     internal bool StaysInMinority { get; init; }
+
+    /// <summary>Whether the lowest founder may form an Akka cluster without votes at its first start.</summary>
+    internal bool FormsAlone { get; init; }
     public required GroupId ConfigGroup { get; init; }
     public required TimeSpan ReportInterval { get; init; }
     public required ConfigPolicy Policy { get; init; }
@@ -153,6 +156,7 @@ public sealed record PhysicsSettings
             ShutdownTimeout = options.Node.ShutdownTimeout,
             RestartPause = Parse("node.restart-pause", key => own.GetTimeSpan(key)),
             HasDirectLink = Parse("node.direct-link", key => own.GetBoolean(key)),
+            FormsAlone = Parse("node.forms-alone", key => own.GetBoolean(key)),
             StaysInMinority = Parse("node.stays-in-minority", key => own.GetBoolean(key)),
             ConfigGroup = options.Config.Group,
             ReportInterval = options.Config.ReportInterval,

@@ -29,14 +29,20 @@ public sealed class FormationSpecs
         await UntilOneClusterAsync([.. first, SystemOf(await StartAsync(nodes, 1, "akka.cluster.seed-node-timeout = 30 s"))]);
     }
 
-    [Fact]
-    public async Task Node_1_forms_a_cluster_alone_only_at_its_first_start()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Node_1_forms_a_cluster_alone_only_at_its_first_start(bool mayFormAlone)
     {
         await using var nodes = new HostedNodes();
-        IHost first = await StartAsync(nodes, 1);
-        await UntilOneClusterAsync(SystemOf(first));
-        await first.StopAsync();
-        ActorSystem one = SystemOf(await StartAsync(nodes, 1));
+        if (mayFormAlone)
+        {
+            IHost first = await StartAsync(nodes, 1);
+            await UntilOneClusterAsync(SystemOf(first));
+            await first.StopAsync();
+        }
+
+        ActorSystem one = SystemOf(await StartAsync(nodes, 1, mayFormAlone ? "" : "actorphysics.node.forms-alone = off"));
         await one.GetActorPhysics().Started;
 
         // Node 2 never answers. Node 1 asks it for several times the wait of a first seed node.
