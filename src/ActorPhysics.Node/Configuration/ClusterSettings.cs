@@ -114,6 +114,8 @@ public sealed record NodeSettings
 /// <summary>The group that decides about nodes, spaces and the placement of replicas; the same on every node.</summary>
 public sealed record ConfigSettings
 {
+    private readonly long? _splitAboveBytes;
+
     /// <summary>One of <see cref="NodeOptions.Groups"/>, whose machine is <see cref="MachineName"/>; group 0 where the cluster has none.</summary>
     [Within("0", "4294967295")]
     public required GroupId Group { get; init; }
@@ -151,11 +153,16 @@ public sealed record ConfigSettings
     public bool AutoSplit { get; init; } = true;
 
     /// <summary>
-    /// A shard with more state than this splits by itself. The default applies to entities on disk; while it is not changed, other shards split
-    /// above 32 MiB.
+    /// A shard with more state than this splits by itself. Unless it is set, entities on disk split above 1 GiB, and other shards above
+    /// 32 MiB.
     /// </summary>
     [Within("1 KiB", "1 TiB")]
-    public long SplitAboveBytes { get; init; } = SplitPolicy.DefaultCopyingBytes;
+    [UnsetIfNull]
+    public long SplitAboveBytes
+    {
+        get => _splitAboveBytes ?? SplitPolicy.DefaultCopyingBytes;
+        init => _splitAboveBytes = value;
+    }
 
     /// <summary>A space splits by itself into no more shards than this.</summary>
     [Within("1", "65536")]
@@ -177,7 +184,7 @@ public sealed record ConfigSettings
         Splits = new SplitPolicy
         {
             Spaces = [.. spaces.Where(space => AutoSplit && space.Splits).Select(space => space.Name)],
-            SplitAbove = new ByteSize(SplitAboveBytes == SplitPolicy.DefaultCopyingBytes ? SplitPolicy.DefaultBytes : SplitAboveBytes),
+            SplitAbove = new ByteSize(_splitAboveBytes ?? SplitPolicy.DefaultBytes),
             SplitCopyingAbove = new ByteSize(SplitAboveBytes),
             MostShards = SplitUpToShards,
         },

@@ -64,7 +64,10 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
             if (TryBind(setting, path, field, fallback, template, out object? value)
                 || (fallback is not null && new OptionsBinder(new Findings()).TryBind(setting, path, fallback, fallback, template, out value)))
             {
-                setting.Property.SetValue(options, value);
+                if (value is not null || !setting.IsUnsetIfNull)
+                {
+                    setting.Property.SetValue(options, value);
+                }
             }
             else
             {
@@ -80,7 +83,7 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
         value = null;
         if (field.Value is HoconNull)
         {
-            return setting.IsOptional || Refuse(path, field, "must have a value");
+            return setting.IsOptional || setting.IsUnsetIfNull || Refuse(path, field, "must have a value");
         }
 
         Type type = setting.Type;

@@ -19,3 +19,7 @@ internal sealed class ElementDefaultsAttribute(string key) : Attribute
 {
     public string Key { get; } = key;
 }
+
+/// <summary>The value <c>null</c> leaves the property unset, although its type has no null.</summary>
+[AttributeUsage(AttributeTargets.Property)]
+internal sealed class UnsetIfNullAttribute : Attribute;

@@ -15,6 +15,8 @@ internal sealed record Setting(string Key, PropertyInfo Property, Type Type, boo
 
     public bool IsIdentifier { get; } = Property.GetCustomAttribute<IdentifierAttribute>() is not null;
 
+    public bool IsUnsetIfNull { get; } = Property.GetCustomAttribute<UnsetIfNullAttribute>() is not null;
+
     public string? ElementDefaults { get; } = Property.GetCustomAttribute<ElementDefaultsAttribute>()?.Key;
 
     /// <summary>By convention a number that counts bytes has the word in its name; it is written with a unit of size.</summary>
