@@ -27,6 +27,11 @@ public sealed record DestinationPolicy
     /// <summary>While a shard of entities owes so many items to the destination, whatever would add to them waits; from 1 to 1,000,000,000.</summary>
     public long? MaxBacklog { get; init; }
 
+    /// <summary>
+    /// Set it if a proxy or service mesh on the way may repeat a request. A refusal is then certain only if it speaks for earlier copies too.
+    /// </summary>
+    public bool? ProxyRetries { get; init; }
+
     /// <summary>What is wrong with the name of a policy; null if nothing is.</summary>
     [Experimental("APINTERNAL")]
     public static string? MistakeInName(string destination) => destination.StartsWith('$') && !OwedQueues.IsOfEntities(destination)

@@ -24,9 +24,16 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
     [Experimental("APINTERNAL")]
     public Func<string, TimeSpan>? TimeoutOf { get; init; }
 
+    /// <summary>Gives <see cref="DestinationPolicy.ProxyRetries"/> of a destination.</summary>
+    public Func<string, bool>? ProxyRetries { get; init; }
+
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
     {
         ArgumentNullException.ThrowIfNull(delivery);
+        if (ProxyRetries?.Invoke(delivery.Effect.Destination) == true)
+        {
+            delivery = delivery with { ProxyRetries = true };
+        }
 
         // What is left until a deadline may be negative.
         TimeSpan? own = delivery.Timeout < TimeSpan.Zero ? TimeSpan.Zero : delivery.Timeout;
@@ -71,7 +78,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         }
         finally
         {
-            traffic.AddTo(history, delivery.IsUnderFirstLeader);
+            traffic.AddTo(history, delivery.KnowsAllCopies);
         }
 
         return history.HasMisledDeliverer && result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false }

@@ -30,6 +30,11 @@ public static class HttpAnswers
             delivery.History?.NoteAccepted();
         }
 
+        if (WasRepeatedByProxy(response))
+        {
+            delivery.History?.NoteUnknownSend();
+        }
+
         int maxAnswerBytes = delivery.MaxAnswerBytes;
         if (response.IsSuccessStatusCode && maxAnswerBytes == 0)
         {
@@ -172,10 +177,14 @@ public static class HttpAnswers
         bool speaksForKey = response.StatusCode == HttpStatusCode.PaymentRequired
             || IsRefusalOfEntity(response, problem)
             || Array.Exists(MarksOfStoredAnswers, name => IsSet(response, name));
-        bool isEarlierUnknown = history.HasUnsettled || !delivery.IsUnderFirstLeader;
+        bool isEarlierUnknown = history.HasUnsettled || !delivery.KnowsAllCopies;
         bool speaksForEarlier = speaksForKey && !history.HasSeveralKeys;
         return isRefused && (history.WasAccepted || (isEarlierUnknown && !speaksForEarlier)) ? DoubtRefusal(result) : result;
     }
+
+    /// <summary>Envoy can be told to count its attempts in the response.</summary>
+    private static bool WasRepeatedByProxy(HttpResponseMessage response) =>
+        response.Headers.TryGetValues("x-envoy-attempt-count", out IEnumerable<string>? counts) && counts.Any(count => count is not ("0" or "1"));
 
     private static bool IsSet(HttpResponseMessage response, string header) =>
         response.Headers.TryGetValues(header, out IEnumerable<string>? values) && values.Contains("true", StringComparer.OrdinalIgnoreCase);

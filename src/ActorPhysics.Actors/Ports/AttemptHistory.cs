@@ -6,16 +6,15 @@ namespace ActorPhysics.Actors.Ports;
 /// </summary>
 internal sealed class AttemptHistory
 {
-    private const int MaxOpenRequests = 32;
-
-    // By resource: whether the request was accepted. Otherwise its outcome is unknown.
-    private readonly Dictionary<string, bool> _openRequests = new(StringComparer.Ordinal);
     private int _unsettled;
     private volatile bool _wasAccepted;
     private volatile bool _hasChangedEntities;
     private volatile bool _hasMisledDeliverer;
     private volatile bool _hasSeveralKeys;
     private string? _firstKey;
+
+    /// <summary>What the application's own code has sent.</summary>
+    public SentRequests SentRequests { get; } = new();
 
     /// <summary>Whether the other system has said that it carried out an attempt.</summary>
     public bool WasAccepted => _wasAccepted;
@@ -48,32 +47,6 @@ internal sealed class AttemptHistory
     {
         _hasMisledDeliverer = true;
         NoteUnknownSend();
-    }
-
-    /// <summary>The application's own code has sent an HTTP request that was, or may have been, carried out.</summary>
-    public void NoteOpenRequest(string resource, bool wasAccepted)
-    {
-        lock (_openRequests)
-        {
-            if (_openRequests.TryGetValue(resource, out bool earlier) || _openRequests.Count < MaxOpenRequests)
-            {
-                _openRequests[resource] = earlier || wasAccepted;
-            }
-        }
-    }
-
-    /// <summary>False if the outcome of an earlier request for the resource is unknown, and null if none can have been carried out.</summary>
-    public bool? WasRequestAccepted(string resource)
-    {
-        lock (_openRequests)
-        {
-            if (_openRequests.TryGetValue(resource, out bool wasAccepted))
-            {
-                return wasAccepted;
-            }
-
-            return _openRequests.Count < MaxOpenRequests ? null : false;
-        }
     }
 
     public void NoteKey(string key)

@@ -43,6 +43,12 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>Is given the deliverer's run, off the loop, and may delay or refuse it; null for the effect of a state machine.</summary>
     internal Func<Func<Task<DeliveryResult>>, Task<DeliveryResult>>? Guard { get; init; }
 
+    /// <summary>Whether a proxy on the way to the destination may send a request more than once.</summary>
+    internal bool ProxyRetries { get; init; }
+
+    /// <summary>Whether the <see cref="History"/> has every copy of the request that the destination can have got.</summary>
+    internal bool KnowsAllCopies => IsUnderFirstLeader && !ProxyRetries;
+
     /// <summary>Set by a caller that knows <see cref="IsUnderFirstLeader"/> better than the effect's id does.</summary>
     internal bool? KnowsAllAttempts { get; init; }
 

@@ -78,11 +78,11 @@ internal sealed class HttpTraffic : IDisposable
         {
             if (exchange.FindAllSends() is var sends and not HiddenSends.NotCarriedOut)
             {
-                history.NoteOpenRequest(exchange.Resource, wasAccepted: sends == HiddenSends.Accepted);
+                history.SentRequests.Add(exchange.Resource, wasAccepted: sends == HiddenSends.Accepted);
             }
         }
 
-        HiddenSends EarlierSends(HttpExchange exchange) => history.WasRequestAccepted(exchange.Resource) switch
+        HiddenSends EarlierSends(HttpExchange exchange) => history.SentRequests.WasAccepted(exchange.Resource) switch
         {
             true => HiddenSends.Accepted,
             null when knowsAllAttempts => HiddenSends.NotCarriedOut,

@@ -37,6 +37,9 @@ public sealed record DestinationPolicySettings
     [Within("1", "1000000000")]
     public long? MaxBacklog { get; init; }
 
+    /// <inheritdoc cref="DestinationPolicy.ProxyRetries"/>
+    public bool? ProxyRetries { get; init; }
+
     internal DestinationPolicy ToPolicy() => new()
     {
         MaxInFlight = MaxInFlight,
@@ -46,5 +49,6 @@ public sealed record DestinationPolicySettings
         MaxBackoff = MaxBackoff,
         MaxAttempts = MaxAttempts,
         MaxBacklog = MaxBacklog,
+        ProxyRetries = ProxyRetries,
     };
 }

@@ -92,7 +92,11 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Policies = NodePolicies.Of(this, registered);
         Failures = new FailureLog(Loop, Logger) { Listener = ports.OnFailure };
         IEffectCarrier carrier = ports.Effects?.Carrier
-            ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time) { TimeoutOf = to => Policies.Of(to).Timeout };
+            ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time)
+            {
+                TimeoutOf = to => Policies.Of(to).Timeout,
+                ProxyRetries = to => Policies.Of(to).ProxyRetries,
+            };
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, new ReportingCarrier(carrier, Failures), Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, Policies, new OutboxHost(Id, Requests, Writes) { Failures = Failures }, Random);
         Backups = new BackupHandler(this);

@@ -49,5 +49,6 @@ internal static partial class NodePolicies
         MaxBackoff = own.MaxBackoff ?? (own.MinBackoff > inherited.MaxBackoff ? own.MinBackoff.Value : inherited.MaxBackoff),
         MostAttempts = (uint?)own.MaxAttempts ?? inherited.MostAttempts,
         MostBacklog = own.MaxBacklog ?? inherited.MostBacklog,
+        ProxyRetries = own.ProxyRetries ?? inherited.ProxyRetries,
     };
 }

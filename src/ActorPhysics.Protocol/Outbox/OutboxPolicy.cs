@@ -32,6 +32,9 @@ public sealed record OutboxPolicy
     /// <summary>While a shard of entities has so many items in the queue, whatever would add to it waits.</summary>
     internal long MostBacklog { get; init; } = 1_000_000;
 
+    /// <summary>Whether a proxy on the way may send a request more than once.</summary>
+    internal bool ProxyRetries { get; init; }
+
     /// <summary>The pause after so many failed attempts. Half of it is chance, so that what failed together does not come back together.</summary>
     /// <param name="retryAfter">What the receiver has asked for.</param>
     internal TimeSpan PauseAfter(uint attempts, TimeSpan retryAfter, SplitMix64 random)

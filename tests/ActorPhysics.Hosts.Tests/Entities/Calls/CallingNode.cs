@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Hosts.Tests.Entities.Shop;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Calls;
@@ -15,6 +16,11 @@ public sealed class CallingNode : IAsyncLifetime
 {
     public const string Destination = "provider";
 
+    /// <summary>A destination whose policy says that a proxy retries. Orders go there if the request value <see cref="Via"/> names it.</summary>
+    public const string Proxy = "proxy";
+
+    public const string Via = "via";
+
     private readonly ConcurrentDictionary<string, IEffectDeliverer> _deliverers = [];
     private HostCluster _cluster = null!;
 
@@ -25,10 +31,12 @@ public sealed class CallingNode : IAsyncLifetime
         _cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
         {
             Machines = (_, machines) => machines.AddEntity<Caller>("caller"),
-            Effects = (_, effects) =>
-                effects.Add(Destination, (delivery, cancellation) => _deliverers[RequestValues.Get("test")!].DeliverAsync(delivery, cancellation)),
+            Effects = (_, effects) => effects.Add(Destination, DeliverAsync).Add(Proxy, DeliverAsync).SetPolicy(Proxy, new() { ProxyRetries = true }),
         }.StartAsync();
         await _cluster.UntilEntitiesAreCurrentAsync();
+
+        Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation) =>
+            _deliverers[RequestValues.Get("test")!].DeliverAsync(delivery, cancellation);
     }
 
     public async Task DisposeAsync()
@@ -75,7 +83,7 @@ public sealed class CallingNode : IAsyncLifetime
                 Call(Destination, new Notice(Id, begin.Script));
             }
 
-            Call(Destination, new Order(Id, begin.Script));
+            Call(RequestValues.Get(Via) ?? Destination, new Order(Id, begin.Script));
         }
 
         public void Handle(Answer<Order, string> answer) => State.Heard = answer switch

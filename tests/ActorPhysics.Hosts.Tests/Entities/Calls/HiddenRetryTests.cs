@@ -135,6 +135,63 @@ public sealed class HiddenRetryTests(CallingNode node) : IClassFixture<CallingNo
         }
     }
 
+    [Theory]
+    [InlineData("429-400", "refused")]
+    [InlineData("504-400", "in doubt")]
+    [InlineData("504-402", "refused")]
+    [InlineData("200-402", "in doubt")]
+    public async Task Many_other_requests_of_a_function_change_nothing_about_its_refusal(string script, string expected)
+    {
+        HttpClient client = ClientWith(_ => { });
+        (string heard, _) = await node.CallAsync(script, effects => effects.AddService<Order, string>(CallingNode.Destination, ChargeAsync));
+
+        Assert.Equal(expected, heard);
+
+        async Task<string> ChargeAsync(Order order, string key, CancellationToken cancellation)
+        {
+            for (int page = 0; page < 100; page++)
+            {
+                await client.GetStringAsync($"page{page}/200", cancellation);
+            }
+
+            using HttpResponseMessage response = await client.PostAsync($"{order.Id}/{order.Script}", new StringContent(""), cancellation);
+            throw (int)response.StatusCode is 400 or 402 ? new RefusedException("Declined.") : new IOException("No receipt was stored.");
+        }
+    }
+
+    [Theory]
+    [InlineData("1", "400", "refused 400")]
+    [InlineData("2", "400", "in doubt 400")]
+    [InlineData("2", "402", "refused 402")]
+    public Task The_attempts_that_a_proxy_reports_count(string attempts, string script, string heard) =>
+        ExpectAsync(heard, script, ClientWith(http => AddHandler(http, async (request, send) =>
+        {
+            HttpResponseMessage response = await send(request);
+            response.Headers.Add("x-envoy-attempt-count", attempts);
+            return response;
+        })));
+
+    [Theory]
+    [InlineData("400", "in doubt")]
+    [InlineData("402", "refused")]
+    public async Task Behind_a_proxy_that_retries_only_a_refusal_that_speaks_for_the_key_is_certain(string script, string expected)
+    {
+        HttpClient client = ClientWith(_ => { });
+        var service = new HttpService<Order> { Client = () => client, Path = CallingNode.PathOf };
+        using IDisposable route = RequestValues.Set(CallingNode.Via, CallingNode.Proxy);
+
+        (string ofService, _) = await node.CallAsync(script, service);
+        (string ofFunction, _) = await node.CallAsync(script, effects => effects.AddService<Order, string>(CallingNode.Destination, RefuseAsync));
+
+        Assert.Equal(($"{expected} {script}", expected), (ofService, ofFunction));
+
+        async Task<string> RefuseAsync(Order order, string key, CancellationToken cancellation)
+        {
+            using HttpResponseMessage response = await client.PostAsync($"{order.Id}/{order.Script}", new StringContent(""), cancellation);
+            throw new RefusedException($"{response.StatusCode}");
+        }
+    }
+
     [Fact]
     public Task Retries_from_a_background_worker_leave_a_refusal_in_doubt() => ExpectAsync("in doubt 400", "504-400", ClientWith(http =>
         AddHandler(http, (request, send) =>
