@@ -86,7 +86,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         StorageFailed = Settings.Wal?.Failure ?? Persistence.RollbackCheck.LossOf(system) ?? new TaskCompletionSource<string>().Task;
         _rules = new FoundingRules(Settings.Options);
         (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource<bool> started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
-        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict);
+        string? leftBehind = DataDirectory.FindDataLeftBehind(Settings);
+        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict, leftBehind);
 
         // The node's actor and the client need each other, and the actor may ask first.
         var client = new TaskCompletionSource<ActorPhysicsClient>();

@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Event;
@@ -56,7 +57,7 @@ public sealed class DataDirectoryTests : IDisposable
         using Inbox warnings = Inbox.Create(system);
         system.EventStream.Subscribe(warnings.Receiver, typeof(Warning));
         await app.StartAsync(CancellationToken.None);
-        object warning = warnings.ReceiveWhere(each => $"{each}".Contains("starts empty", StringComparison.Ordinal), TimeSpan.FromMinutes(1));
+        object warning = warnings.ReceiveWhere(each => $"{each}".Contains("began empty", StringComparison.Ordinal), TimeSpan.FromMinutes(1));
         Assert.Contains($"although {Folder} holds data", $"{warning}", StringComparison.Ordinal);
         await app.StopAsync(CancellationToken.None);
     }
@@ -71,6 +72,20 @@ public sealed class DataDirectoryTests : IDisposable
 
         await AssertRefusedAsync($"its data is in {file}", "Journal=Sql", $"DataDirectory={Folder}");
         Assert.Equal(1, await DepositAsync("ClusterId=other", $"DataDirectory={Folder}"));
+    }
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task A_database_in_the_folder_beside_the_new_one_shows_in_the_health()
+    {
+        await DepositAsync("Journal=Sql", $"DataDirectory={Folder}");
+
+        await using WebApplication app = Service(["Journal=Sql", $"DataDirectory={Folder}2"]);
+        await app.StartAsync(CancellationToken.None);
+        PhysicsNode node = app.Services.GetRequiredService<ActorSystem>().GetActorPhysics();
+        await Eventually.HoldsAsync(async () =>
+            $"{Health.OfNode(await node.GetStatusAsync())}".Contains($"although {Folder} ", StringComparison.Ordinal));
+        await app.StopAsync(CancellationToken.None);
     }
 
     [Fact]

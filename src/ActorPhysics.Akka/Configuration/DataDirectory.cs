@@ -4,7 +4,6 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Storage;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Event;
 using Microsoft.Data.Sqlite;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
@@ -49,7 +48,7 @@ internal static class DataDirectory
         {
             if (settings.Journal == WalSettings.Plugin && WalSettings.FolderOf(system.Settings.Config) is var log && !DataFolder.Exists(log))
             {
-                WarnOfDataIn([Environment.CurrentDirectory], log, system, settings);
+                DataLeftBehind.Note(log, settings.Options);
             }
 
             return;
@@ -82,27 +81,14 @@ internal static class DataDirectory
             throw new PhysicsConfigurationException($"DataDirectory: {folder} cannot be used: {fault.Message}");
         }
 
-        WarnOfDataIn([parent, Environment.CurrentDirectory], folder, system, settings);
+        DataLeftBehind.Note(folder, settings.Options, other => Find(other, SqliteFile).Any(file => HasRows(file, system.Settings.Config, settings)));
     }
 
-    /// <summary>This is no refusal, because the folders of other services and of tests have the same default cluster id.</summary>
-    private static void WarnOfDataIn(string[] places, string folder, ActorSystem system, PhysicsSettings settings)
-    {
-        try
-        {
-            if (LogsAmong(places.Distinct().SelectMany(place => Find(place, "*")), settings) is { } found)
-            {
-                system.Log.Warning(
-                    "This node starts empty in {0}, although {1} holds data under its cluster and node id. If that is its data, stop it and set "
-                    + "DataDirectory to that folder",
-                    folder, found);
-            }
-        }
-        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
-        {
-            // The folders of others may be closed to us, or vanish meanwhile.
-        }
-    }
+    /// <inheritdoc cref="DataLeftBehind.Describe"/>
+    public static string? FindDataLeftBehind(PhysicsSettings settings) =>
+        (settings.Wal?.Folder ?? Path.GetDirectoryName(settings.SqliteJournal?.FilePath)) is { Length: > 0 } folder
+            ? DataLeftBehind.Describe(folder)
+            : null;
 
     /// <summary>Names those that have this node's log; null if none has.</summary>
     private static string? LogsAmong(IEnumerable<string> folders, PhysicsSettings settings) =>

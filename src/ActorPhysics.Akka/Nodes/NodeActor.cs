@@ -329,6 +329,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             ScrubDamagedFiles = _settings.Wal?.Damaged is { } damaged ? damaged.Scrub : null,
             ClusterSplit = _findings.ClusterSplit,
             HostProblem = _findings.Problem,
+            DataLeftBehind = _findings.DataLeftBehind,
             OnFailure = _setup.OnFailure,
             Entities = _entities,
             UsesEntities = _entities.HasClient,

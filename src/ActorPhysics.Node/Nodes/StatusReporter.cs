@@ -85,14 +85,39 @@ internal sealed class StatusReporter(NodeCore node)
         return only == node.Options.Config.Group && node.Foundings.Of(only) is { } founding ? [founding] : [];
     }
 
+    /// <summary>
+    /// Only the config group knows of a space whose replicas no node has accepted. Its state can lag: a new leader has yet to apply its log, and
+    /// a shard serves before that is noted.
+    /// </summary>
+    private IEnumerable<SpaceRecord> SpacesBeingCreated()
+    {
+        if (node.Replicas.Find(node.Options.Config.Group)?.Leading is not { IsStopped: false, KeepsState: true } config)
+        {
+            return [];
+        }
+
+        ConfigState state = config.Machine<ConfigMachine>().State;
+        return state.Spaces.Values.Where(space => space.Stage == SpaceStage.Founding && !space.Map.Shards.All(shard => Serves(shard.Group)));
+
+        bool Serves(GroupId group) => state.Groups[group].Stage == GroupStage.Serving
+            || (node.Replicas.Find(group)?.Actor is { IsStopped: false } replica && replica.LeaderNode != default);
+    }
+
+    /// <summary>A node that gets its data back from the others joins their groups by a change of members.</summary>
+    private IEnumerable<NodeProblem> EmptyStart()
+    {
+        return node.Ports.DataLeftBehind is { } finding && !node.Options.Groups.Any(group => HasChangedMembers(group.Id))
+            ? [new NodeProblem($"{node.Id} {finding}", BlocksReadiness: false)]
+            : [];
+
+        bool HasChangedMembers(GroupId group) => node.Replicas.Find(group)?.Actor?.Configurations.Newest.Epoch != ConfigEpoch.Founding;
+    }
+
     private IEnumerable<NodeProblem> Problems()
     {
-        // Only the config group knows of a space whose replicas no node has accepted.
-        IEnumerable<SpaceRecord> spaces = node.Replicas.Find(node.Options.Config.Group)?.Leading is { IsStopped: false, KeepsState: true } config
-            ? config.Machine<ConfigMachine>().State.Spaces.Values
-            : [];
-        return spaces.Where(space => space.Stage == SpaceStage.Founding)
+        return SpacesBeingCreated()
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
+            .Concat(EmptyStart())
             .Concat(node.Fitness.Problems)
             .Concat(node.FoundingWatch.Problems)
             .Concat(node.ClockWatch.Problems)
