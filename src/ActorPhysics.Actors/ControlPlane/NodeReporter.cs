@@ -76,6 +76,8 @@ public sealed class NodeReporter : ITimerTarget
 
     internal Func<NodeId, bool> IsConnected { get; init; } = _ => true;
 
+    internal Func<long?> DiskRoomBytes { get; init; } = () => null;
+
     internal Func<bool> DeclinesLeaders { get; init; } = () => false;
 
     internal Func<bool> HasWrongClock { get; init; } = () => false;
@@ -152,6 +154,7 @@ public sealed class NodeReporter : ITimerTarget
             HasWrongClock = HasWrongClock(),
             IsOnProbation = IsOnProbation(),
             KnowsSetReplicas = true,
+            DiskRoomBytes = DiskRoomBytes(),
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;

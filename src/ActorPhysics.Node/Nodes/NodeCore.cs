@@ -371,6 +371,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     {
         IsConnected = peer => Ports.Network.IsConnected(peer),
         DeclinesLeaders = LeaderFitness.DeclinesAll,
+        DiskRoomBytes = () => Capacity.Reading.DiskRoomBytes,
         IsOnProbation = () => Fitness.IsOnProbation,
         IsAbsent = () => Fitness.IsAsGoodAsDown,
         HasWrongClock = () => ClockWatch.IsOutvoted,

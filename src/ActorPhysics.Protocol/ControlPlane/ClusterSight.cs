@@ -28,6 +28,9 @@ internal sealed class NodeSight
 
     public bool DeclinesLeaders { get; set; }
 
+    /// <inheritdoc cref="NodeReport.DiskRoomBytes"/>
+    public long? DiskRoomBytes { get; set; }
+
     /// <inheritdoc cref="NodeReport.HasWrongClock"/>
     public bool HasWrongClock { get; set; }
 
@@ -132,6 +135,7 @@ internal sealed class ClusterSight
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
         sight.Claim = (report.Name, report.Address);
         sight.DeclinesLeaders = report.DeclinesLeaders;
+        sight.DiskRoomBytes = report.DiskRoomBytes;
         sight.HasWrongClock = report.HasWrongClock;
         sight.IsOnProbation = report.IsOnProbation;
         sight.KnowsSetReplicas = report.KnowsSetReplicas;

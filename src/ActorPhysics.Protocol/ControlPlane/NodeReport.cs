@@ -52,6 +52,9 @@ public sealed record NodeReport(
 
     /// <summary>Whether its release can apply <see cref="SetReplicas"/>.</summary>
     internal bool KnowsSetReplicas { get; init; }
+
+    /// <summary>What it may still write until its disk quota; null if that is unknown.</summary>
+    internal long? DiskRoomBytes { get; init; }
 }
 
 /// <summary>A replica that lives on a node.</summary>

@@ -1,4 +1,5 @@
 using System.Numerics;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
@@ -39,7 +40,7 @@ internal sealed class ShardSplitter(ControlDesk desk)
         }
 
         _calmPeriods = IsCalm() ? Math.Min(_calmPeriods + 1, Policy.CalmPeriods) : 0;
-        if (!desk.State.Handoffs.IsEmpty || !desk.State.InMotion.IsEmpty)
+        if (!desk.State.Handoffs.Values.All(WaitsForDisk) || !desk.State.InMotion.IsEmpty)
         {
             return;
         }
@@ -54,7 +55,7 @@ internal sealed class ShardSplitter(ControlDesk desk)
             return;
         }
 
-        foreach (SpaceRecord space in Spaces.Where(HasRoomToSplit))
+        foreach (SpaceRecord space in Spaces.Where(space => HasRoomToSplit(space) && desk.State.HandoffIn(space.Space) is null))
         {
             if (space.Map.Shards.All(shard => IsSound(shard, space.Description.Settings.Replicas)) && Choose(space) is { } shard)
             {
@@ -67,8 +68,21 @@ internal sealed class ShardSplitter(ControlDesk desk)
         }
     }
 
+    public IEnumerable<ControlWait> Waits() => WaitsForOperator().Concat(WaitsForRoom());
+
+    /// <summary>Names the first shard of each space that is large enough to split, and lacks the disk space.</summary>
+    private IEnumerable<ControlWait> WaitsForRoom() =>
+        from space in Spaces.Where(HasRoomToSplit)
+        where desk.State.HandoffIn(space.Space) is null
+        from shard in space.Map.Shards.Where(shard => DataBytesOf(shard) > LimitOf(shard, space).Bytes && NodesWithoutRoom(shard).Any()).Take(1)
+        select new ControlWait(
+            WaitSubject.Space,
+            space.Space.Value,
+            $"the automatic split of {desk.State.Groups[shard.Group].Charter.Name}",
+            $"its copy needs {BytesOf(shard)} bytes below the disk quota of {string.Join(", ", NodesWithoutRoom(shard))}; add disk space or nodes");
+
     /// <summary>Names the first shard of each space that has outgrown automatic splits.</summary>
-    public IEnumerable<ControlWait> Waits() =>
+    private IEnumerable<ControlWait> WaitsForOperator() =>
         from space in Spaces.Where(HasRoomToSplit)
         where !WasMerged(space.Map)
         from shard in space.Map.Shards.Where(shard => !CopiesAhead(shard) && DataBytesOf(shard) > Policy.LargestBytes).Take(1)
@@ -89,6 +103,7 @@ internal sealed class ShardSplitter(ControlDesk desk)
     /// <summary>A handoff has come and gone since the proposal, and the map is as it was.</summary>
     private bool WasGivenUp() => _proposed is { } last
         && desk.State.LastHandoff != last.After
+        && !desk.State.Handoffs.ContainsKey(desk.State.LastHandoff)
         && desk.State.Spaces.GetValueOrDefault(last.Command.Space)?.Map.Version == last.Map;
 
     private bool HasRoomToSplit(SpaceRecord space) =>
@@ -121,7 +136,18 @@ internal sealed class ShardSplitter(ControlDesk desk)
         return map.Shards.Length < wanted && !WasMerged(map) ? Array.Find(candidates, shard => shard.Id == widest) : null;
     }
 
-    private bool MaySplit(Shard shard, ShardMap map) => CopiesAhead(shard) || (BytesOf(shard) <= Policy.LargestBytes && !WasMerged(map));
+    private bool MaySplit(Shard shard, ShardMap map) =>
+        CopiesAhead(shard) ? !NodesWithoutRoom(shard).Any() : BytesOf(shard) <= Policy.LargestBytes && !WasMerged(map);
+
+    /// <summary>A copy that fills a disk stops the node's writes, and cannot be taken back.</summary>
+    private IEnumerable<NodeId> NodesWithoutRoom(Shard shard) =>
+        NodesOf(shard.Group).Where(node => CopiesAhead(shard) && desk.Sight.Of(node)?.DiskRoomBytes <= BytesOf(shard));
+
+    private bool WaitsForDisk(Handoff handoff) =>
+        handoff.Stage == HandoffStage.Freezing && desk.SightOf(handoff.Taker) is { } taker && desk.Sight.Of(taker.Leader)?.DiskRoomBytes == 0;
+
+    private IEnumerable<NodeId> NodesOf(GroupId group) =>
+        desk.State.Groups[group].Configuration.Members.Where(member => member.Role != MemberRole.Witness).Select(member => member.Node);
 
     /// <summary>A state in memory is written whole for each snapshot, so it stays small even if it could split at any size.</summary>
     private ByteSize LimitOf(Shard shard, SpaceRecord space) =>

@@ -185,6 +185,41 @@ public sealed class ShardSplitterTests : ControllerBench
         Assert.Equal(1UL, Pass(CalmPeriods)?.Shard.Value);
     }
 
+    [Theory]
+    [InlineData(11 * Limit, 2UL)]
+    [InlineData(10 * Limit, 3UL)]
+    [InlineData(Limit, null)]
+    public void A_copy_begins_only_if_each_of_its_nodes_has_room_for_it(long roomBytes, ulong? chosen)
+    {
+        Begin();
+        _bytesByShard[2] = 10 * Limit;
+        _bytesByShard[3] = 2 * Limit;
+        ReportCopying(isPurging: false);
+        Func<NodeReport, NodeReport?> copying = _edit;
+        _edit = report => copying(report with { DiskRoomBytes = report.Node.Value == 3 ? roomBytes : null });
+
+        Assert.Equal(chosen, Pass(CalmPeriods)?.Shard.Value);
+        Assert.Equal(chosen != 2, _controller.Waits().Any(wait => wait.Reason.Contains("disk quota of n3;", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(0, "orders")]
+    [InlineData(1, null)]
+    public void A_split_that_waits_for_disk_space_does_not_hold_up_other_spaces(long roomBytes, string? next)
+    {
+        Begin();
+        Decide(new CreateSpace(new SpaceSettings { Name = "other", Specification = "kv", InitialShards = 1 }));
+        Shard waiting = _state.Spaces["other"].Map.Shards[0];
+        Decide(new NoteServing(waiting.Group));
+        Decide(new SplitShard("other", waiting.Id, At: null));
+        GroupId taker = _state.Handoffs.Values.Single().Taker;
+        Decide(new NoteServing(taker));
+        _bytesByShard[1] = Limit + 1;
+        _edit = report => report.Node.Value == 2 ? report with { DiskRoomBytes = roomBytes, Led = [Led(_state.Groups[taker], epoch: 1)] } : report;
+
+        Assert.Equal(next, Pass(CalmPeriods)?.Space);
+    }
+
     private void ReportCopying(bool isPurging) => _edit = report => report with
     {
         Led = [.. report.Led.Select(group => group with { Keys = group.Keys! with { CopiesAhead = true, IsInTransit = isPurging } })],
