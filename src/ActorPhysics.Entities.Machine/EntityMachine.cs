@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Text;
 using ActorPhysics.Actors.Replicas.Prefetching;
 using ActorPhysics.Actors.StateMachines;
@@ -16,7 +17,7 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
 internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = null)
     : ICopyingMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
-        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware, IPrefetchable, IErasingMachine
+        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine, IRestoreAware, IRangeAware, IPrefetchable, IErasingMachine
 {
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
     private EntityTables? _tables;
@@ -206,7 +207,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     public IStateCapture Partition(KeyRange range, ShardingKind kind)
     {
         byte[] clocks = Tables.EncodeClocks();
-        byte[] catalog = Tables.Catalog.ToByteArray();
+        byte[] catalog = new Catalog(Tables.Catalog) { EpochGaps = Tables.EpochGaps.Stored }.ToByteArray();
         IStateCapture keys;
         if (Transit.Moving is null)
         {
@@ -232,11 +233,20 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         return departed;
     }
 
-    public void Absorb(Stream part)
+    public void Absorb(Stream part) => Absorb(part, KeyRange.All, machineVersion: 1);
+
+    public void Absorb(Stream part, KeyRange range, int machineVersion)
     {
         using var reader = new BinaryReader(part, Encoding.UTF8, leaveOpen: true);
-        Tables.RaiseClocks(reader.ReadBytes(EntityTables.ClocksBytes));
+        byte[] clocks = reader.ReadBytes(EntityTables.ClocksBytes);
         Catalog catalog = Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32()));
+        Tables.EpochGaps.Join(Tables.Clock, catalog.EpochGaps, BinaryPrimitives.ReadUInt64BigEndian(clocks));
+        Tables.RaiseClocks(clocks);
+        if (machineVersion >= EntityRequests.KeptStateVersion)
+        {
+            FeedCliffs.Join(Tables, catalog, range);
+        }
+
         foreach (Feature feature in Feature.All)
         {
             feature.OnMerge(Tables, catalog);

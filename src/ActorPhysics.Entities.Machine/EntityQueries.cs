@@ -30,7 +30,7 @@ internal static class EntityQueries
         Operation.DetailsBefore => EntityInspection.Read(tables, request.Key, request.DetailsBefore),
         _ when request.Feed.ReadFeed is { } feed =>
             request.ReadsEvents ? EventRows.ReadFeed(tables, feed) : ChangeFeed.Read(tables, feed, request.OmitsStates),
-        _ => new StreamReply { Outcome = StreamOutcome.Done, Clock = tables.Clock },
+        _ => new StreamReply { Outcome = StreamOutcome.Done, Clock = tables.Clock, EpochGaps = tables.EpochGaps.Stored },
     };
 
     public static EntityRow WithoutCallers(EntityRow row, ReadOnlySpan<byte> key) => new()

@@ -8,6 +8,9 @@ namespace ActorPhysics.Client.Streams;
 /// <summary>Finds out whether a space still has the history that a reader has followed. See docs/design/streams.md.</summary>
 internal abstract class FeedCheck(FeedSource source)
 {
+    /// <summary>Whether the anchors cover all that the reader has learned. A position in a gap between epochs then shows no loss of that.</summary>
+    public virtual bool AnchorsSuffice => false;
+
     protected FeedSource Source => source;
 
     /// <summary>Null if the reader makes nothing of the entry.</summary>

@@ -1,3 +1,4 @@
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Streams;
 
 namespace ActorPhysics.Client.Streams;
@@ -9,7 +10,7 @@ namespace ActorPhysics.Client.Streams;
 internal readonly record struct FeedNumbering(ulong FirstClock)
 {
     // Shards that were merged may have used the same clock. Each has a slot, by its group's id.
-    private const int Slots = 32;
+    private const int Slots = StreamRequests.SlotsPerClock;
 
     /// <summary>Below the number of any event. It is scattered over [2^61, 2^62), so that the numbers of different spaces lie far apart.</summary>
     public long Origin => (1L << 61) + (long)(unchecked(FirstClock * 0x9E3779B97F4A7C15) >> 3);
@@ -19,16 +20,21 @@ internal readonly record struct FeedNumbering(ulong FirstClock)
     /// <param name="number">At least <see cref="Origin"/>.</param>
     public ulong ClockOf(long number) => FirstClock - 1 + (ulong)((number - Origin) / Slots);
 
-    /// <summary>Numbers the entries that have one clock.</summary>
-    /// <exception cref="NotSupportedException">Two of them have the same slot.</exception>
-    public SortedList<long, FeedEntry> Number(IEnumerable<FeedEntry> entries)
+    /// <summary>
+    /// Numbers the entries that have one clock, and returns those that follow an offset. Where slots coincide, the earlier entries move down, so
+    /// a deletion never lowers a number. Those that find no room get the number before the clock, after which all of them come again.
+    /// </summary>
+    public IEnumerable<(long Number, FeedEntry Entry)> Number(IEnumerable<FeedEntry> entries, long after)
     {
-        SortedList<long, FeedEntry> numbered = [];
-        foreach (FeedEntry entry in entries)
+        Stack<(long, FeedEntry)> numbered = [];
+        long number = long.MaxValue;
+        foreach (FeedEntry entry in entries.OrderByDescending(each => (each.Group % Slots, each.Group)))
         {
-            if (!numbered.TryAdd(NumberOf(entry.Clock, entry.Group), entry))
+            long first = NumberOf(entry.Clock, group: 0);
+            number = Math.Clamp(number - 1, first - 1, NumberOf(entry.Clock, entry.Group));
+            if (Math.Max(number, first) > after)
             {
-                throw new NotSupportedException("Two events from shards that were merged would have the same sequence offset. Use vector offsets.");
+                numbered.Push((number, entry));
             }
         }
 

@@ -3,6 +3,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Protos.Streams;
 using ActorPhysics.Wire.Requests;
+using ActorPhysics.Wire.Space;
 using Google.Protobuf;
 
 namespace ActorPhysics.Client.Streams;
@@ -150,7 +151,8 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
 
     /// <summary>Null unless the cursor has a clock that its shard never showed.</summary>
     private ulong? StartOfGapAt(Cursor cursor) =>
-        Array.Find(_clocks, shard => shard.Range.Intersect(cursor.Range) is not null)?.StartOfGapAt((ulong)(cursor.Position >> 64));
+        Array.Find(_clocks, shard => shard.Range.Intersect(cursor.Range) is not null)
+            ?.StartOfGapAt((ulong)(cursor.Position >> 64), withEpochGaps: Check is not { AnchorsSuffice: true } || _history.IsUnknown);
 
     private void ReportLostOffset()
     {
@@ -190,6 +192,12 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
 
         var query = new ReadFeed(feed) { AfterClock = (ulong)(cursor.Fetched >> 64), AfterGroup = (ulong)cursor.Fetched, ThroughClock = cursor.End!.Value, Limit = source.PageSize };
         ShardReply[] pages = await ReadPagesAsync(cursor.Range, query, cancellation).ConfigureAwait(false);
+        if (Array.Exists(pages, page => page.Reply.HasCliffsByRange))
+        {
+            query.Range = SpaceMapping.ToMessage(cursor.Range);
+            pages = await ReadPagesAsync(cursor.Range, query, cancellation).ConfigureAwait(false);
+        }
+
         return Array.ConvertAll(pages, page =>
             new Cursor(page.Range, cursor.Fetched, EndOf(page.Reply), page.Reply.Clock)
             {
@@ -235,8 +243,18 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
 
         public KnownAnswer Known => new(Answer.Shard.Group, Answer.Shard.Range, ByteString.CopyFrom(Query), ByteString.CopyFrom(Answer.Reply.Result.Span));
 
-        // The sequence offset just before an event may have the clock before the event's.
-        public ulong? StartOfGapAt(ulong clock) => clock > Reply.Clock ? Reply.Clock : Reply.Lost?.Gaps.FirstOrDefault(gap => gap.After < clock && clock < gap.Before - 1)?.After;
+        public ulong? StartOfGapAt(ulong clock, bool withEpochGaps)
+        {
+            if (clock > Reply.Clock)
+            {
+                return Reply.Clock;
+            }
+
+            return StartIn(Reply.Lost) ?? (withEpochGaps ? StartIn(Reply.EpochGaps) : null);
+
+            // The sequence offset just before an event may have the clock before the event's.
+            ulong? StartIn(ClockGaps? gaps) => gaps?.Gaps.FirstOrDefault(gap => gap.After < clock && clock < gap.Before - 1)?.After;
+        }
     }
 
     /// <summary>The progress of a pass in one key range.</summary>

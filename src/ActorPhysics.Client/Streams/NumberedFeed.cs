@@ -39,7 +39,7 @@ internal sealed class NumberedFeed(FeedSource source)
                 continue;
             }
 
-            foreach ((long number, FeedEntry each) in numbering.Number(sameClock).Where(each => each.Key > after && each.Value.Event is not null))
+            foreach ((long number, FeedEntry each) in numbering.Number(sameClock, after).Where(each => each.Entry.Event is not null))
             {
                 after = number;
                 yield return (ToEvent(each.Stream.ToStringUtf8(), each.Event), number);
@@ -55,7 +55,8 @@ internal sealed class NumberedFeed(FeedSource source)
         : throw UnknownOffset(number, "Reset the projection's offset.");
 
     private ArgumentException UnknownOffset(long offset, string remedy) => new(
-        $"The space '{source.Space.Space}' has no sequence offset {offset}. It is another journal's, or that of an event which a restore or a forced recovery has lost. {remedy}");
+        $"The space '{source.Space.Space}' has no sequence offset {offset}. It is another journal's, or that of an event which a restore, "
+        + $"a forced recovery or a return to older disks has lost. {remedy}");
 
     // The feed of names keeps the position of a stream's first event, also once that is deleted.
     private async Task<FeedNumbering?> FindNumberingAsync(CancellationToken cancellation) =>

@@ -7,6 +7,7 @@ namespace ActorPhysics.Entities.Machine;
 internal enum EntityTable : byte
 {
     Clocks = (byte)'!',
+    EpochGaps = (byte)'"',
     Catalog = (byte)'#',
     Queues = (byte)'$',
     Transit = (byte)'%',

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Copying;
+using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Machines;
@@ -66,6 +67,8 @@ internal sealed class EntityTables
 
     public RowTransit Transit => _transit ??= new RowTransit(Store, EntityLayout.Instance);
 
+    public EpochGaps EpochGaps => field ??= new EpochGaps(Store, (byte)EntityTable.EpochGaps);
+
     public QueueCounts Queues => _queues ??= new QueueCounts(this);
 
     /// <summary>Changed only through <see cref="ChangeType(ReadOnlySpan{byte})"/> and <see cref="ChangeCatalog"/>.</summary>
@@ -92,6 +95,17 @@ internal sealed class EntityTables
     public long Removals { get; set; }
 
     public ulong Tick(LogTime now) => Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
+
+    /// <summary>Call before an entry may tick. In a new epoch, the clock moves to just before the time, and the gap is noted.</summary>
+    public void NoteEpoch(in ApplyContext context)
+    {
+        if (context.MachineVersion >= EntityRequests.KeptStateVersion && EpochGaps.IsNewEpoch(context.Coordinate))
+        {
+            ulong last = Clock;
+            EpochGaps.Begin(context.Coordinate, last, next: Tick(context.Time));
+            Clock--;
+        }
+    }
 
     public void AdvanceHorizon(LogTime now)
     {

@@ -1,7 +1,9 @@
+using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
@@ -14,6 +16,8 @@ internal sealed class EventFeedCheck(FeedSource source, ByteString type) : Entit
 {
     // Each search that misses without a loss takes another erasure of the same entity.
     private const int MaxSearches = 8;
+
+    public override bool AnchorsSuffice => true;
 
     public static EntityException LostPosition() =>
         new(EntityFailure.Cliff, $"The position is {Causes}, which may have taken events back. Begin anew.");
@@ -44,7 +48,8 @@ internal sealed class EventFeedCheck(FeedSource source, ByteString type) : Entit
         {
             if (await FindAsync(anchor, cancellation).ConfigureAwait(false) is { } entry)
             {
-                return AnchorOf(entry).Equals(anchor) || (IsErasure(entry) && EventRows.MayHaveErased(RowOf(entry), anchor.Number, anchor.Clock));
+                return AnchorOf(entry).Equals(anchor)
+                    || (IsErasure(entry) && await MayHaveErasedAsync(entry, anchor, cancellation).ConfigureAwait(false));
             }
         }
 
@@ -58,6 +63,28 @@ internal sealed class EventFeedCheck(FeedSource source, ByteString type) : Entit
         return await FindAsync(KeyRange.All, FeedOffset.Start, MayExplain, cancellation).ConfigureAwait(false) is not null;
 
         bool MayExplain(FeedEntry entry) => new UInt128(entry.Clock, entry.Group) <= furthest || IsErasure(entry);
+    }
+
+    /// <summary>False if the erased entity never had the anchor's event. An erasure by release 0.5.0 knows only its last 64 events.</summary>
+    private async Task<bool> MayHaveErasedAsync(FeedEntry mark, FeedAnchor anchor, CancellationToken cancellation)
+    {
+        EventRow row = RowOf(mark);
+        if (anchor.Number < 1 || anchor.Number >= row.Number)
+        {
+            return false;
+        }
+
+        uint? erased = EventRows.ErasedClockIn(row, anchor.Number)
+            ?? await ReadErasedClockAsync(mark.Stream, anchor.Number, cancellation).ConfigureAwait(false);
+        return erased is null || erased == EventRows.HashOfClock(anchor.Clock);
+    }
+
+    private async Task<uint?> ReadErasedClockAsync(ByteString key, long number, CancellationToken cancellation)
+    {
+        byte[] query = EntityRequests.Encode(new EntityRequest { Key = key, History = new ReadHistory { After = number - 1 } });
+        Reply<ReadOnlyMemory<byte>> reply =
+            await Source.Space.ReadAsync(key.Memory, query, ReadLevel.Strong, Source.Timeout, cancellation).ConfigureAwait(false);
+        return HistoryPage.Parser.ParseFrom(reply.Result.Span) is { HasErasedClock: true } page ? page.ErasedClock : null;
     }
 
     private static EventRow RowOf(FeedEntry entry) => EventRow.Parser.ParseFrom(entry.Event.Data);

@@ -16,6 +16,12 @@ internal static class StreamRequests
     /// <summary>The first version of the machine that checks the epoch of a change to a blob.</summary>
     public const int BlobEpochVersion = 2;
 
+    /// <summary>From this version on, shards with the same slot use different clocks, and a shard notes the gap before each epoch.</summary>
+    public const int OwnClocksVersion = 3;
+
+    /// <summary>A clock has so many sequence offsets. Each shard takes one, by its group's id.</summary>
+    public const int SlotsPerClock = 32;
+
     public const string Malformed = "This is not a request of the stream machine.";
 
     private const string Negative = "Sequence numbers and limits cannot be negative.";

@@ -2,6 +2,7 @@ using System.Buffers;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Commands;
@@ -15,6 +16,7 @@ public sealed class StreamMachineTests
 {
     private readonly StateStore _store = new();
     private StreamMachine _machine;
+    private Coordinate _entry;
     private ulong _nowMs = 1000;
     private int _version = StreamMachine.Definition.Version;
 
@@ -271,6 +273,52 @@ public sealed class StreamMachineTests
             Ask(new() { ReadClock = true }).Lost.Gaps.Select(gap => (gap.After >> StreamRequests.ClockCounterBits, gap.Before >> StreamRequests.ClockCounterBits));
     }
 
+    [Fact]
+    public void No_two_shards_use_the_same_clock_and_slot()
+    {
+        StreamMachine merged = _machine;
+        for (ulong group = 1; group <= 100; group++)
+        {
+            _machine = new StreamMachine(new StateStore());
+            _entry = _entry with { Group = new GroupId(group) };
+            Apply(Append($"s{group}", 1, 2, 3));
+            Move(_machine, merged, KeyRange.All);
+        }
+
+        _machine = merged;
+        StreamReply feed = Ask(new() { ReadFeed = new() { ThroughClock = Ask(new() { ReadClock = true }).Clock } });
+        Assert.Equal(300, feed.Entries.DistinctBy(entry => (entry.Clock, entry.Group % StreamRequests.SlotsPerClock)).Count());
+    }
+
+    [Fact]
+    public void The_gaps_between_epochs_follow_a_split_and_after_a_merge_include_no_clock_that_either_shard_used()
+    {
+        StreamMachine old = _machine, fresh = new(new StateStore());
+        FenceAt(old, epoch: 1, nowMs: 1000);
+        FenceAt(old, epoch: 1, nowMs: 2000);
+        Move(old, fresh, KeyRange.TryCreate(KeyPoint.At(new SpaceKey([.. "b"u8])), null)!.Value);
+        FenceAt(fresh, epoch: 1, nowMs: 3000);
+        FenceAt(fresh, epoch: 1, nowMs: 4000);
+        Assert.Equal([(0ul, 1000ul), (2000ul, 3000ul)], GapsMs());
+        FenceAt(old, epoch: 2, nowMs: 5000);
+        Assert.Equal([(0ul, 1000ul), (2000ul, 5000ul)], GapsMs());
+
+        Move(fresh, old, KeyRange.All);
+
+        Assert.Equal([(0ul, 1000ul), (2000ul, 3000ul), (4000ul, 5000ul)], GapsMs());
+
+        void FenceAt(StreamMachine shard, ulong epoch, ulong nowMs)
+        {
+            _machine = shard;
+            _entry = _entry with { LeaderEpoch = new LeaderEpoch(epoch) };
+            _nowMs = nowMs;
+            Apply(Fence(shard == old ? "a" : "b"));
+        }
+
+        IEnumerable<(ulong, ulong)> GapsMs() => Ask(new() { ReadClock = true }).EpochGaps.Gaps
+            .Select(gap => (gap.After >> StreamRequests.ClockCounterBits, gap.Before >> StreamRequests.ClockCounterBits));
+    }
+
     private static void Move(StreamMachine giver, StreamMachine taker, KeyRange range)
     {
         using var bytes = new MemoryStream();
@@ -298,7 +346,8 @@ public sealed class StreamMachineTests
     private StreamReply Apply(StreamRequest command)
     {
         var result = new ArrayBufferWriter<byte>();
-        Assert.Equal(MachineOutcome.Done, _machine.Apply(new ApplyContext(default, default, new LogTime(_nowMs)) { MachineVersion = _version }, command.ToByteArray(), result));
+        var context = new ApplyContext(_entry, default, new LogTime(_nowMs)) { MachineVersion = _version };
+        Assert.Equal(MachineOutcome.Done, _machine.Apply(context, command.ToByteArray(), result));
         return StreamReply.Parser.ParseFrom(result.WrittenSpan);
     }
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Streams;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Event;
@@ -88,6 +89,31 @@ public sealed class SequenceOffsetTests
         vectors.EventStream.Subscribe(warnings.Receiver, typeof(Warning));
         Assert.Equal("new", Assert.Single(await ReadAsync(vectors, lostVector)).Event);
         await HostCluster.UntilAsync(async () => $"{await warnings.ReceiveAsync(CommandLine.Patience)}".Contains(lostVector.Value, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task The_events_of_more_shards_than_slots_have_an_offset_each_after_a_merge()
+    {
+        const int Shards = 34, Events = 300;
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1) { Clocks = _ => new StoppedClock() }.StartAsync();
+        await cluster.UntilRegisteredAsync();
+        await cluster.SucceedsAsync("spaces", "create", "log", "--machine", "stream", "--shards", $"{Shards}", "--replicas", "1");
+        await HostCluster.UntilAsync(async () => (await cluster.StatusAsync(1)).Groups
+            .Count(group => group.Name.StartsWith("log", StringComparison.Ordinal) && group.MachineVersion > 1) == Shards);
+        var streams = new StreamClient(await cluster.ConnectAsync(), "log");
+        await Task.WhenAll(Enumerable.Range(0, Events).Select(async id => await streams.AppendAsync($"s{id}", [new NewEvent("data"u8.ToArray())])));
+        var control = new ControlClient(await cluster.ConnectAsync());
+        await HostCluster.UntilAsync(async () => (await control.MergeIntoAsync("log", 1)).IsSo);
+
+        List<long> numbers = await NumbersAfter(0).ToListAsync();
+
+        Assert.Equal(Events, numbers.Count);
+        Assert.Equal(numbers.Distinct().Order(), numbers);
+        await Assert.AllAsync(Enumerable.Range(0, 2 * Shards), async i => Assert.Equal(numbers[i + 1], await NumbersAfter(numbers[i]).FirstAsync()));
+
+        IAsyncEnumerable<long> NumbersAfter(long after) =>
+            new NumberedFeed(streams.Feeds).ReadAsync(tag: null, after, isLive: false, default).Select(each => each.Number);
     }
 
     private static ActorSystem SystemOn(HostCluster cluster, string settings = "") =>

@@ -153,7 +153,7 @@ internal sealed class KeyDesk
 
                 using Stream input = parcel.Picture().OpenRead();
                 scope.Unread = new UnreadMembers(_definition.Name, _definition.DroppedMembers);
-                ParcelFormat.AbsorbKeys(new HashingReader(input), copy);
+                ParcelFormat.AbsorbKeys(new HashingReader(input), copy.Absorb);
                 RequireNoLoss(scope.Unread.Loss(StrictMark.OfUnknownWriter, captureAgain: null));
             }
 

@@ -69,9 +69,12 @@ internal static class ParcelFormat
             throw new InvalidDataException("This is no parcel that this build knows.");
         }
 
-        framed.Section(MaxHeaderBytes);
+        ReadOnlyMemory<byte> section = framed.Section(MaxHeaderBytes);
+        Action<Stream> absorb = machine is IRangeAware aware && ParcelHeader.TryDecode(section.Span, out ParcelHeader? header)
+            ? keys => aware.Absorb(keys, header.Range, Math.Max(header.MachineVersion, parts.Version.Current))
+            : machine.Absorb;
         SessionTable sessions = ReplicatedStateFormat.ReadSessions(framed);
-        AbsorbKeys(framed, machine);
+        AbsorbKeys(framed, absorb);
         if (version == VersionWithParts)
         {
             parts.Absorb(framed);
@@ -81,10 +84,10 @@ internal static class ParcelFormat
     }
 
     /// <summary>Reads the machine's own section of a parcel.</summary>
-    public static void AbsorbKeys(HashingReader framed, IPartitionedStateMachine machine)
+    public static void AbsorbKeys(HashingReader framed, Action<Stream> absorb)
     {
         using var chunks = new ChunkReadStream(framed);
-        machine.Absorb(chunks);
+        absorb(chunks);
         if (!chunks.AtEnd())
         {
             throw new InvalidDataException("The state machine left a part of the parcel unread.");

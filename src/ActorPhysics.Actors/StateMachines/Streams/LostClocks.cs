@@ -21,7 +21,7 @@ internal sealed class LostClocks(StateStore store)
 
     private IEnumerable<ClockGap> Gaps => Stored?.Gaps ?? [];
 
-    public void OpenAfter(ulong clock) => Save(UnusedAt(clock));
+    public void OpenAfter(ulong clock) => Save(UnusedAt(Gaps, clock));
 
     public void CloseBefore(ulong clock)
     {
@@ -32,8 +32,14 @@ internal sealed class LostClocks(StateStore store)
         }
     }
 
-    /// <summary>Keeps what either shard has lost and the other has not used.</summary>
-    public void Join(ulong clock, LostClocks other, ulong otherClock) => Save(Overlaps(Gaps, other.UnusedAt(otherClock)).Concat(Overlaps(UnusedAt(clock), other.Gaps)));
+    public void Join(ulong clock, LostClocks other, ulong otherClock) => Save(Join(Gaps, clock, other.Gaps, otherClock));
+
+    /// <summary>The parts of either shard's gaps that the other has not used.</summary>
+    public static IEnumerable<ClockGap> Join(IEnumerable<ClockGap> own, ulong clock, IEnumerable<ClockGap> other, ulong otherClock) =>
+        Overlaps(own, UnusedAt(other, otherClock)).Concat(Overlaps(UnusedAt(own, clock), other));
+
+    public static ClockGaps Newest(IEnumerable<ClockGap> gaps) =>
+        new() { Gaps = { gaps.DistinctBy(gap => gap.After).OrderBy(gap => gap.After).TakeLast(MaxGaps) } };
 
     public void Save() => Save(Gaps);
 
@@ -44,11 +50,12 @@ internal sealed class LostClocks(StateStore store)
         where both.After < both.Before
         select both;
 
-    private IEnumerable<ClockGap> UnusedAt(ulong clock) => Gaps.Append(new ClockGap { After = clock, Before = Open });
+    private static IEnumerable<ClockGap> UnusedAt(IEnumerable<ClockGap> gaps, ulong clock) =>
+        gaps.Append(new ClockGap { After = clock, Before = Open });
 
     private void Save(IEnumerable<ClockGap> gaps)
     {
-        var kept = new ClockGaps { Gaps = { gaps.DistinctBy(gap => gap.After).OrderBy(gap => gap.After).TakeLast(MaxGaps) } };
+        ClockGaps kept = Newest(gaps);
         Stored = kept.Gaps.Count > 0 ? kept : null;
         if (Stored is null)
         {

@@ -22,10 +22,10 @@ internal sealed class StreamCommands(StreamTables tables)
         StreamReply reply = request.OperationCase switch
         {
             Operation.PutBlob or Operation.DeleteBlobs when request.HasBlobEpoch && request.BlobEpoch != head.Epoch => Reply(StreamOutcome.Fenced, head),
-            Operation.Fence => Fence(stream, head, request.Fence, context.Time),
+            Operation.Fence => Fence(stream, head, request.Fence, context),
             Operation.Delete => Delete(stream, head, request.Delete),
             Operation.SetRetention => SetRetention(stream, head, request.SetRetention, context.Time),
-            Operation.OpenConsumer => Open(stream, head, request.OpenConsumer, context.Time),
+            Operation.OpenConsumer => Open(stream, head, request.OpenConsumer, context),
             Operation.Commit => Commit(stream, head, request.Commit),
             Operation.DeleteConsumer => DeleteConsumer(stream, request.DeleteConsumer),
             Operation.PutBlob => PutBlob(stream, request.PutBlob),
@@ -54,7 +54,7 @@ internal sealed class StreamCommands(StreamTables tables)
         int budget = 16;
         foreach (EventView each in append)
         {
-            ulong clock = Tables.Tick(context.Time);
+            ulong clock = Tables.Tick(context);
             Tables.Add(append.Stream, head, each with
             {
                 Sequence = SequenceOf(each, head.LastSequence),
@@ -92,11 +92,11 @@ internal sealed class StreamCommands(StreamTables tables)
         return true;
     }
 
-    private StreamReply Fence(ReadOnlySpan<byte> stream, StreamHead head, FenceWriters fence, LogTime now)
+    private StreamReply Fence(ReadOnlySpan<byte> stream, StreamHead head, FenceWriters fence, in ApplyContext context)
     {
-        head.Epoch = NextEpoch(now);
+        head.Epoch = NextEpoch(context);
         head.Pinned |= fence.Pin;
-        TrimAndSave(stream, head, now, budget: 0);
+        TrimAndSave(stream, head, context.Time, budget: 0);
         return Reply(StreamOutcome.Done, head);
     }
 
@@ -144,12 +144,12 @@ internal sealed class StreamCommands(StreamTables tables)
         return Reply(StreamOutcome.Done, head, hasMore: head.DeletedThrough < through);
     }
 
-    private StreamReply Open(ReadOnlySpan<byte> stream, StreamHead head, OpenConsumer open, LogTime now)
+    private StreamReply Open(ReadOnlySpan<byte> stream, StreamHead head, OpenConsumer open, in ApplyContext context)
     {
         long position = open.HasPosition ? open.Position : Tables.ConsumerOf(stream, open.Name)?.Position ?? (StreamTables.FirstSequence(head) - 1);
         return position > head.LastSequence
             ? Reply(StreamOutcome.PastTheEnd, head)
-            : Save(stream, new ConsumerRecord { Name = open.Name, Epoch = NextEpoch(now), Position = position });
+            : Save(stream, new ConsumerRecord { Name = open.Name, Epoch = NextEpoch(context), Position = position });
     }
 
     private StreamReply Commit(ReadOnlySpan<byte> stream, StreamHead head, ConsumerRecord commit)
@@ -202,9 +202,9 @@ internal sealed class StreamCommands(StreamTables tables)
     }
 
     /// <summary>A counter would repeat its epochs after a consumer is deleted or a backup is restored. The clock does not.</summary>
-    private long NextEpoch(LogTime now)
+    private long NextEpoch(in ApplyContext context)
     {
-        Tables.Tick(now);
+        Tables.Tick(context);
         Tables.SaveClocks();
         return (long)Tables.Clock;
     }

@@ -18,6 +18,9 @@ internal static class StreamKeys
     /// <summary>Nor does this one.</summary>
     public static ReadOnlySpan<byte> Rewind => "$"u8;
 
+    /// <summary>The key of the shard's gaps between epochs. It belongs to no stream.</summary>
+    public static ReadOnlySpan<byte> EpochGaps => "%"u8;
+
     public static ReadOnlySpan<byte> AllFeed => "a\0\0"u8;
     public static ReadOnlySpan<byte> NameFeed => "n\0\0"u8;
     public static ReadOnlySpan<byte> Heads => "h"u8;

@@ -17,7 +17,8 @@ internal sealed class StreamMachine(StateStore store)
     // Caches a little of the store, so it is dropped whenever keys arrive or leave in bulk.
     private StreamCommands? _commands;
 
-    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.OnStore("stream", StreamRequests.BlobEpochVersion, store => new StreamMachine(store));
+    public static StateMachineDefinition Definition { get; } =
+        StateMachineDefinition.OnStore("stream", StreamRequests.OwnClocksVersion, store => new StreamMachine(store));
 
     public string TransactionRefusal => "Streams take no part in transactions; one append is atomic.";
 
@@ -101,11 +102,14 @@ internal sealed class StreamMachine(StateStore store)
     public IStateCapture Partition(KeyRange range, ShardingKind kind)
     {
         byte[] clocks = Commands.Tables.EncodeClocks();
+        byte[]? gaps = FindEpochGaps();
         IStateCapture keys = store.Partition(
-            key => key.SequenceEqual(StreamKeys.LostClocks) || key.SequenceEqual(StreamKeys.Rewind) || range.Contains(kind, StreamKeys.StreamOf(key)),
+            key => key.SequenceEqual(StreamKeys.LostClocks) || key.SequenceEqual(StreamKeys.Rewind) || key.SequenceEqual(StreamKeys.EpochGaps)
+                || range.Contains(kind, StreamKeys.StreamOf(key)),
             from: StreamKeys.After(StreamKeys.Clocks));
 
-        // Both shards need the lost clocks and the rewind.
+        // Both shards need the lost clocks, the gaps and the rewind.
+        SetEpochGaps(gaps);
         Commands.Tables.Lost.Save();
         Commands.Tables.Rewind.Save();
         _commands = null;
@@ -120,10 +124,15 @@ internal sealed class StreamMachine(StateStore store)
         Commands.Tables.RaiseClocks(clocks);
         Commands.Tables.SaveClocks();
 
-        // The part brings the giver's lost clocks and rewind under the same keys.
+        // The part brings the giver's lost clocks, gaps and rewind under the same keys.
+        byte[]? ownGaps = FindEpochGaps();
+        SetEpochGaps(row: null);
         store.Delete(StreamKeys.LostClocks);
         store.Delete(StreamKeys.Rewind);
         store.Absorb(part);
+        ClockGaps? arrivingGaps = new StreamTables(store).EpochGaps.Stored;
+        SetEpochGaps(ownGaps);
+        Commands.Tables.EpochGaps.Join(ownClock, arrivingGaps, StreamTables.ClockIn(clocks));
         Commands.Tables.Rewind.Join(new StreamRewind(store));
         Commands.Tables.Lost.Join(ownClock, new LostClocks(store), StreamTables.ClockIn(clocks));
         _commands = null;
@@ -159,6 +168,20 @@ internal sealed class StreamMachine(StateStore store)
     {
         Encoding.UTF8.GetBytes(reason, output);
         return MachineOutcome.Refused;
+    }
+
+    private byte[]? FindEpochGaps() => store.TryGet(StreamKeys.EpochGaps, out ReadOnlyMemory<byte> row) ? row.ToArray() : null;
+
+    private void SetEpochGaps(byte[]? row)
+    {
+        if (row is not null)
+        {
+            store.PutOwned(StreamKeys.EpochGaps, row);
+        }
+        else if (FindEpochGaps() is not null)
+        {
+            store.Delete(StreamKeys.EpochGaps);
+        }
     }
 
     private bool HasHead(ReadOnlySpan<byte> stream) => store.TryGet(StreamKeys.Head(stream), out _);

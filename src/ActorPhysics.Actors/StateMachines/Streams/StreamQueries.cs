@@ -24,6 +24,7 @@ internal static class StreamQueries
             case Operation.ReadClock:
                 reply.Clock = tables.Clock;
                 reply.Lost = tables.Lost.Stored;
+                reply.EpochGaps = tables.EpochGaps.Stored;
                 break;
             case Operation.ListConsumers:
                 List(tables, StreamKeys.Consumer(stream, []), request.ListConsumers, reply, (_, value) => reply.Consumers.Add(ConsumerRecord.Parser.ParseFrom(value)));

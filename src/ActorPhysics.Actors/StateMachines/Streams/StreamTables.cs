@@ -16,10 +16,14 @@ internal sealed class StreamTables
     /// <summary>How much one command removes, in the units of <see cref="CostOf"/>. It decides replicated state, so it cannot change.</summary>
     public const int StepBudget = 1024;
 
+    // A shard uses only one clock in so many. It decides replicated state, so it cannot change.
+    private const ulong ClockStride = 64;
+
     public StreamTables(StateStore store)
     {
         Store = store;
         Lost = new LostClocks(store);
+        EpochGaps = new EpochGaps(store, StreamKeys.EpochGaps[0]);
         Rewind = new StreamRewind(store);
         if (store.TryGet(StreamKeys.Clocks, out ReadOnlyMemory<byte> clocks))
         {
@@ -30,6 +34,8 @@ internal sealed class StreamTables
     public StateStore Store { get; }
 
     public LostClocks Lost { get; }
+
+    public EpochGaps EpochGaps { get; }
 
     public StreamRewind Rewind { get; }
 
@@ -46,10 +52,23 @@ internal sealed class StreamTables
     public static int CostOf(int bytes, int tags = 0) => 1 + tags + (bytes / 4096);
 
     /// <summary>Advances the clock; <see cref="SaveClocks"/> must follow.</summary>
-    public ulong Tick(LogTime now)
+    public ulong Tick(in ApplyContext context)
     {
+        LogTime now = context.Time;
+        ulong last = Clock;
         ulong step = Lost.IsOpen && Rewind.IsAhead(Clock, now) ? Rewind.LeapAt(now) : 1;
         Clock = Math.Max(Clock + step, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
+        if (context.MachineVersion >= StreamRequests.OwnClocksVersion)
+        {
+            // Shards with the same slot get different remainders, so that their events have different sequence offsets after a merge.
+            ulong remainder = context.Coordinate.Group.Value / StreamRequests.SlotsPerClock % ClockStride;
+            Clock += (ClockStride + remainder - (Clock % ClockStride)) % ClockStride;
+            if (EpochGaps.IsNewEpoch(context.Coordinate))
+            {
+                EpochGaps.Begin(context.Coordinate, last, Clock);
+            }
+        }
+
         Lost.CloseBefore(Clock);
         return Clock;
     }

@@ -7,10 +7,11 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The shard's clocks and its catalog, and what follows for them from a restore or from a wrong time of day.</summary>
 internal sealed class ClocksFeature : Feature
 {
-    public override Table[] Tables => [Table.OfShard(EntityTable.Clocks), Table.OfShard(EntityTable.Catalog)];
+    public override Table[] Tables => [Table.OfShard(EntityTable.Clocks), Table.OfShard(EntityTable.EpochGaps), Table.OfShard(EntityTable.Catalog)];
 
     public override void BeforeCommit(in EntityWrite write)
     {
+        write.Tables.NoteEpoch(write.Context);
         write.Tables.AdvanceHorizon(write.Context.Time);
         if (write.Context.MachineVersion >= EntityRequests.SchedulerVersion)
         {
@@ -34,6 +35,7 @@ internal sealed class ClocksFeature : Feature
 
     public override void Step(EntityTables tables, in ApplyContext context)
     {
+        tables.NoteEpoch(context);
         if (tables.Catalog is { RepairFrom.IsEmpty: false } or { OpenRewinds.Count: > 0 })
         {
             ClockReturn.Observe(tables, context.Time);

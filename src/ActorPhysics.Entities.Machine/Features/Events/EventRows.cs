@@ -56,20 +56,31 @@ internal static class EventRows
         return erased;
     }
 
-    /// <summary>False if the mark of an erasure shows that the entity never had an event with this number and clock.</summary>
-    public static bool MayHaveErased(EventRow mark, long number, ulong clock)
+    /// <summary>The <see cref="HashOfClock"/> of an erased event; null if the row, which follows that event, does not have it.</summary>
+    public static uint? ErasedClockIn(EventRow row, long number)
     {
-        long place = mark.Number - 1 - number;
-        return place >= mark.ErasedClocks.Count || (place >= 0 && mark.ErasedClocks[(int)place] == HashOfClock(clock));
+        long place = row.Number - 1 - number;
+        return place >= 0 && place < row.ErasedClocks.Count ? row.ErasedClocks[(int)place] : null;
     }
 
-    public static void Remove(EntityTables tables, ReadOnlySpan<byte> entity, long number)
+    /// <summary>Removes erased events. One row with the hashes of their clocks stays in the place of the last.</summary>
+    public static void Remove(in ErasureStep step, long first, long last)
     {
-        byte[] key = KeyOf(entity, number);
-        if (tables.Find(key, EventRow.Parser) is { } row)
+        Stack<uint> newestFirst = [];
+        for (long number = first; number <= last; number++)
         {
-            tables.Store.Delete(key);
-            tables.Store.Delete([.. FeedKeyOf(entity, row.Clock, row.Group), .. entity]);
+            byte[] key = KeyOf(step.Entity, number);
+            if (step.Tables.Find(key, EventRow.Parser) is { } row)
+            {
+                step.Tables.Store.Delete(key);
+                step.Tables.Store.Delete([.. FeedKeyOf(step.Entity, row.Clock, row.Group), .. step.Entity]);
+                newestFirst.Push(HashOfClock(row.Clock));
+            }
+        }
+
+        if (newestFirst.Count > 0 && step.Context.MachineVersion >= EntityRequests.KeptStateVersion)
+        {
+            step.Tables.Put(KeyOf(step.Entity, last), new EventRow { Number = last + 1, ErasedClocks = { newestFirst } });
         }
     }
 
@@ -77,6 +88,11 @@ internal static class EventRows
     {
         var page = new HistoryPage();
         long after = Math.Max(read.After, HeadOf(tables, entity).ErasedThrough);
+        if (after > read.After && FindErasedClock(tables, entity, read.After + 1) is { } erased)
+        {
+            page.ErasedClock = erased;
+        }
+
         StoreCursor cursor = tables.Store.Scan(KeyOf(entity, after + 1), EntityKeys.After(HeadKeyOf(entity)));
         for (int bytes = 0; !page.HasMore && cursor.MoveNext(); bytes += cursor.Value.Length)
         {
@@ -149,7 +165,15 @@ internal static class EventRows
     }
 
     /// <summary>It has 14 bits, too few to tell when the event happened.</summary>
-    private static uint HashOfClock(ulong clock) => XxHash32.HashToUInt32(StreamKeys.Number((long)clock)) >> 18;
+    public static uint HashOfClock(ulong clock) => XxHash32.HashToUInt32(StreamKeys.Number((long)clock)) >> 18;
+
+    /// <summary>The event's own row is still there while a large erasure is under way.</summary>
+    private static uint? FindErasedClock(EntityTables tables, ReadOnlySpan<byte> entity, long number)
+    {
+        StoreCursor cursor = tables.Store.Scan(KeyOf(entity, number), EntityKeys.After(HeadKeyOf(entity)));
+        EventRow next = cursor.MoveNext() ? EventRow.Parser.ParseFrom(cursor.Value) : new EventRow();
+        return next.Number == number ? HashOfClock(next.Clock) : ErasedClockIn(next, number);
+    }
 
     private static HistoryHead HeadOf(EntityTables tables, ReadOnlySpan<byte> entity) =>
         tables.Find(HeadKeyOf(entity), HistoryHead.Parser) ?? new HistoryHead();

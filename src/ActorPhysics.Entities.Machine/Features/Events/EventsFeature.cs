@@ -20,11 +20,9 @@ internal sealed class EventsFeature : Feature
     public override bool ContinueErasure(in ErasureStep step)
     {
         ErasureRow rest = step.Rest;
-        for (int left = ErasuresFeature.RowsPerStep; left > 0 && rest.NextEvent <= rest.LastEvent; left--)
-        {
-            EventRows.Remove(step.Tables, step.Entity, rest.NextEvent++);
-        }
-
+        long first = rest.NextEvent;
+        rest.NextEvent = Math.Min(first + ErasuresFeature.RowsPerStep, rest.LastEvent + 1);
+        EventRows.Remove(step, first, last: rest.NextEvent - 1);
         return rest.NextEvent <= rest.LastEvent;
     }
 

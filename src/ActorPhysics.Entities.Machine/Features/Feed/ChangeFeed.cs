@@ -1,7 +1,9 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
+using ActorPhysics.Wire.Space;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Machine;
@@ -52,8 +54,9 @@ internal static class ChangeFeed
             return reply;
         }
 
-        if (tables.FindType(watched) is { TrimmedThrough: > 0 } type && !IsSeen(type.TrimmedThrough, read))
+        if (tables.FindType(watched) is { } type && CliffOf(type, read, isType) is > 0 and var cliff && !IsSeen(cliff, read))
         {
+            reply.HasCliffsByRange = isType && type.Cliffs.Count > 0;
             reply.Entries.Add(new FeedEntry { Clock = read.AfterClock, Group = read.AfterGroup });
             return reply;
         }
@@ -83,6 +86,16 @@ internal static class ChangeFeed
         return reply;
     }
 
+    private static ulong CliffOf(TypeRow type, ReadFeed read, bool isType)
+    {
+        if (!isType)
+        {
+            return FeedCliffs.Of(type, read.Tag.Span);
+        }
+
+        return SpaceMapping.TryFromMessage(read.Range, out KeyRange range) ? FeedCliffs.Of(type, range) : type.TrimmedThrough;
+    }
+
     // After a merge, changes of two groups may share a clock.
     private static bool IsSeen(ulong clock, ReadFeed read) => clock < read.AfterClock || (clock == read.AfterClock && read.AfterGroup == ulong.MaxValue);
 
@@ -109,8 +122,7 @@ internal static class ChangeFeed
                 pastStates.Add((key, past.Length));
             }
 
-            TypeRow type = tables.ChangeType(entity);
-            type.TrimmedThrough = Math.Max(type.TrimmedThrough, EntityKeys.TimeOf(row.Key));
+            FeedCliffs.NoteTrimmed(tables, entity, EntityKeys.TimeOf(row.Key));
             return true;
         });
         pastStates.ForEach(past => tables.Store.Remove(past.Key, past.Bytes));

@@ -11,6 +11,7 @@ internal static class SettleCommand
 {
     public static void Apply(EntityTables tables, in ApplyContext context, Settlements settlements)
     {
+        tables.NoteEpoch(context);
         foreach (Settlement end in settlements.Rows)
         {
             ReadOnlySpan<byte> key = end.Lane.Span;

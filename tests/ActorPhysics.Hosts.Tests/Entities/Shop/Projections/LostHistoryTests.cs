@@ -49,8 +49,11 @@ public sealed class LostHistoryTests
         Assert.Equal("a=new", await report.ReadAsync());
     }
 
-    [Fact]
-    public async Task An_erasure_on_older_disks_does_not_explain_an_event_that_they_never_had()
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(100, 1)]
+    [InlineData(0, 2)]
+    public async Task An_erasure_on_older_disks_does_not_explain_an_event_that_they_never_had(int laterEvents, int erasures)
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
         await cluster.UntilEntitiesAreCurrentAsync();
@@ -63,8 +66,13 @@ public sealed class LostHistoryTests
         await PutDiskBackAsync(cluster);
         EntityClient entities = cluster.EntitiesOf(1);
         await RenameAsync(entities, "a=new");
-        await RenameAsync(entities, "a=newer");
-        await entities.Get<Customer>("a").AskAsync(new Leave(Erases: true));
+        await entities.Get<Customer>("a").AskAsync(new Note(From: 0, laterEvents));
+        for (int i = 0; i < erasures; i++)
+        {
+            await RenameAsync(entities, "a=newer");
+            await entities.Get<Customer>("a").AskAsync(new Leave(Erases: true));
+        }
+
         await TouchAllShardsAsync(entities);
 
         await FailsAsync(entities.Events<Renamed>("customer").FollowAsync(lostEvent).FirstAsync().AsTask());
@@ -173,6 +181,58 @@ public sealed class LostHistoryTests
             var writer = new StreamClient(await cluster.ConnectAsync(), "log");
             await writer.AppendAsync(stream, [new NewEvent("data"u8.ToArray())]);
             return FeedOffset.Parse($"{(await writer.ReadFeedAsync().LastAsync()).Offset}");
+        }
+    }
+
+    [Fact]
+    public async Task A_watch_notices_the_loss_of_a_deletion_from_before_it_began_also_after_a_split()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone);
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await RenameAsync(cluster.EntitiesOf(1), "a=kept", "b=deleted");
+        string kept = (await cluster.EntitiesOf(1).States<CustomerState>().WatchAllAsync().FirstAsync()).Token;
+        await CopyDiskAsync(cluster);
+        await cluster.EntitiesOf(1).Get<Customer>("b").AskAsync(new Leave(Erases: false));
+        string lost = (await cluster.EntitiesOf(1).States<CustomerState>().WatchAllAsync().FirstAsync()).Token;
+
+        await PutDiskBackAsync(cluster);
+        await TouchAllShardsAsync(cluster.EntitiesOf(1));
+        await cluster.SucceedsAsync("split", "entities", "1");
+
+        EntityStates<CustomerState> states = cluster.EntitiesOf(1).States<CustomerState>();
+        await FailsAsync(states.WatchAllAsync(after: lost).FirstAsync().AsTask());
+        Assert.Equal("deleted", (await states.WatchAllAsync(after: kept).FirstAsync()).State!.Name);
+    }
+
+    [Fact]
+    public async Task Offsets_that_name_no_event_are_refused_after_a_return_to_older_disks()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1).StartAsync();
+        await cluster.UntilRegisteredAsync();
+        await cluster.SucceedsAsync("spaces", "create", "log", "--machine", "stream", "--shards", "1", "--replicas", "1");
+        await HostCluster.UntilAsync(async () =>
+            (await cluster.StatusAsync(1)).Groups.Any(group => group.Name.StartsWith("log", StringComparison.Ordinal) && group.MachineVersion > 1));
+        (FeedOffset End, long Number) kept = await AppendAsync("kept");
+        await CopyDiskAsync(cluster);
+        (FeedOffset End, long Number) lost = await AppendAsync("lost");
+        await PutDiskBackAsync(cluster);
+        await AppendAsync("new");
+        var streams = new StreamClient(await cluster.ConnectAsync(), "log");
+
+        await Assert.ThrowsAsync<FeedOffsetLostException>(() => AfterOffsetAsync(lost.End));
+        await Assert.ThrowsAsync<ArgumentException>(() => AfterNumberAsync(lost.Number));
+        Assert.Equal(("new", "new"), (await AfterOffsetAsync(kept.End), await AfterNumberAsync(kept.Number)));
+
+        async Task<string> AfterOffsetAsync(FeedOffset after) => (await streams.ReadFeedAsync(after: after).SingleAsync()).Event.Stream;
+
+        async Task<string> AfterNumberAsync(long after) =>
+            (await new NumberedFeed(streams.Feeds).ReadAsync(tag: null, after, isLive: false, default).SingleAsync()).Event.Stream;
+
+        async Task<(FeedOffset, long)> AppendAsync(string stream)
+        {
+            var writer = new StreamClient(await cluster.ConnectAsync(), "log");
+            await writer.AppendAsync(stream, [new NewEvent("data"u8.ToArray())]);
+            return (await writer.FeedEndAsync(), await new NumberedFeed(writer.Feeds).FindEndAsync(default));
         }
     }
 

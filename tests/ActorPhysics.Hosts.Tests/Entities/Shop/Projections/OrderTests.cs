@@ -159,7 +159,6 @@ public sealed class OrderTests
         Assert.Equal("a=y b=z c=w d=x e=u", await report.ReadAsync());
     }
 
-    /// <summary>Events of different shards keep their order only if they lie in different milliseconds.</summary>
     [Fact]
     [Trait(TestLevel.Name, TestLevel.Gate)]
     public Task An_erasure_far_ahead_frees_the_value_whose_release_it_has_removed() => EraseFarAheadAsync(Database.Sqlite);
@@ -201,9 +200,15 @@ public sealed class OrderTests
         foreach (string[] change in changes.Select(each => each.Split('=')))
         {
             await entities.Get<Customer>(change[0]).AskAsync(new Rename(change[1]));
-            DateTimeOffset time = (await entities.Events<Renamed>("customer").HistoryAsync(change[0]).LastAsync()).Time;
-            await HostCluster.UntilAsync(() => Task.FromResult(DateTimeOffset.UtcNow > time.AddMilliseconds(2)));
+            await PassLastEventAsync(entities, change[0]);
         }
+    }
+
+    /// <summary>Events of different shards keep their order only if they lie in different milliseconds.</summary>
+    internal static async Task PassLastEventAsync(EntityClient entities, string id)
+    {
+        DateTimeOffset time = (await entities.Events<Renamed>("customer").HistoryAsync(id).LastAsync()).Time;
+        await HostCluster.UntilAsync(() => Task.FromResult(DateTimeOffset.UtcNow > time.AddMilliseconds(2)));
     }
 
     private static EventWindow WindowOf(StoredEvent[] feed, ProjectionPosition? start = null)
@@ -219,12 +224,5 @@ public sealed class OrderTests
         var row = new EventRow { Clock = clock, Number = (long)clock, Event = new Message { Name = "event" } };
         row.Event.Parts.AddRange(place is null ? [] : [new Message { Json = place.ToByteString() }]);
         return new StoredEvent(ByteString.CopyFromUtf8($"t/{id}"), row, new FeedOffset([KeyRange.All], [new UInt128(clock, 1)]));
-    }
-
-    private sealed class StoppedClock : TimeProvider
-    {
-        private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
-
-        public override DateTimeOffset GetUtcNow() => Now;
     }
 }

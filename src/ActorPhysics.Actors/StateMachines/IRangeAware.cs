@@ -1,0 +1,11 @@
+using ActorPhysics.Core.Space;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>A partitioned machine that must know which keys it takes in.</summary>
+internal interface IRangeAware
+{
+    /// <summary>Is called instead of <see cref="IPartitionedStateMachine.Absorb"/>.</summary>
+    /// <param name="machineVersion">The version that is in force once the keys are here.</param>
+    void Absorb(Stream part, KeyRange range, int machineVersion);
+}
