@@ -33,6 +33,7 @@ internal sealed class EntityRuntime : IEntityRuntime
     private readonly NodeCore _node;
     private readonly SplitMix64 _versions;
     private readonly ConsumerReports _consumers;
+    private readonly AbsentConsumers _absent;
 
     /// <param name="client">Delivers timers, messages and answers.</param>
     /// <param name="runHandlers">Runs user code later, off the loop. It may block.</param>
@@ -49,6 +50,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         Claims = new ClaimClient(node, caller);
         Crashes = client.Crashes;
         _consumers = new ConsumerReports(caller);
+        _absent = new AbsentConsumers(node, this, _consumers);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
         Deliverer = new EntityDeliverer(caller);
         Replies = new ReplySender(node);
@@ -62,6 +64,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         if (!Services.Flows.IsSimulated)
         {
             HandlerThreads.Shared.Shortages.Add(node.Logger);
+            _absent.Start();
         }
     }
 
@@ -111,10 +114,14 @@ internal sealed class EntityRuntime : IEntityRuntime
         return EntityRequests.Encode(activity);
     }
 
-    public void OnConsumersReported(ReadActivity report) => _consumers.Add(report);
+    public void OnConsumersReported(ReadActivity report)
+    {
+        _consumers.Add(report);
+        _absent.Enrol(report.Consumers.Select(ConsumerId.Of));
+    }
 
     public IEnumerable<NodeProblem> FindStalls(bool showsData) =>
-        _consumers.FindProblems(showsData).Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData));
+        _consumers.FindProblems(showsData).Concat(_absent.Problems).Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData));
 
     /// <summary>Random, so that no version comes back after a deletion or a restore. Callable on any loop.</summary>
     public ulong NewVersion()

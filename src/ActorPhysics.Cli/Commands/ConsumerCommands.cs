@@ -15,6 +15,8 @@ namespace ActorPhysics.Cli.Commands;
 /// <summary>Shows the consumers and projections of entities' events, and skips an event. See docs/operations/consumers.md.</summary>
 internal static class ConsumerCommands
 {
+    private const string Unreported = "unreported";
+
     public static Command List(ClusterAccess access)
     {
         var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
@@ -31,9 +33,10 @@ internal static class ConsumerCommands
             }
 
             var entities = EntityClient.Remote(client);
-            foreach (ConsumerId id in (await NamedConsumer.ListAsync(entities, cancellation)).Except(reports.Select(ConsumerId.Of)))
+            ConsumerId[] roster = await new ConsumerRoster(entities.Caller).ListAsync(cancellation);
+            foreach (ConsumerId id in roster.Union(await NamedConsumer.ListAsync(entities, cancellation)).Except(reports.Select(ConsumerId.Of)))
             {
-                Console.WriteLine(format(await ReadStoredAsync(entities, id, cancellation), "unreported"));
+                Console.WriteLine(format(await ReadStoredAsync(entities, id, cancellation), Unreported));
             }
 
             if (reports is [])
@@ -87,6 +90,38 @@ internal static class ConsumerCommands
         return command;
     }
 
+    public static Command Retire(ClusterAccess access)
+    {
+        var type = new Argument<string>("type") { Description = "The entity's registered name." };
+        var name = new Argument<string>("name") { Description = "The name of the consumer or projection." };
+        const string Description = "Tell the health that a consumer or projection is no longer meant to run. Its position stays. "
+            + "Example: actorphysics entities retire-consumer order revenue";
+        var command = new Command("retire-consumer", Description) { type, name };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+            var roster = new ConsumerRoster(new EntityCaller(client));
+            ConsumerId[] named =
+                Array.FindAll(await roster.ListAsync(cancellation), id => id.Type == parsed.GetValue(type) && id.Name == parsed.GetValue(name));
+            ConsumerId[] stopped = [.. named.Except((await SurveyAsync(client, cancellation)).Select(ConsumerId.Of))];
+            if (stopped is [])
+            {
+                string reason = named is [] ? "none of that type and name is expected to run" : "a process still reports it";
+                Console.Error.WriteLine($"nothing was retired: {reason}");
+                return ExitCodes.Failed;
+            }
+
+            foreach (ConsumerId id in stopped)
+            {
+                await roster.RemoveAsync(id, cancellation);
+                Console.WriteLine($"the {id} is retired until it runs again");
+            }
+
+            return ExitCodes.Done;
+        });
+        return command;
+    }
+
     private static async Task<int> MarkAsync(EntityCaller caller, ConsumerId consumer, string id, long number, CancellationToken cancellation)
     {
         TimeSpan timeout = caller.Client.Options.RequestTimeout;
@@ -118,7 +153,8 @@ internal static class ConsumerCommands
         var progress = new ConsumerProgress(id, TimeProvider.System);
         try
         {
-            if (await new NamedConsumer(entities, entities.Types.Require(id.Type), id.Name).FindNextAsync(cancellation) is { } next)
+            if (!id.IsProjection
+                && await new NamedConsumer(entities, entities.Types.Require(id.Type), id.Name).FindNextAsync(cancellation) is { } next)
             {
                 progress.Begin(next.After, next);
                 progress.BeginStep(next);
@@ -151,8 +187,12 @@ internal static class ConsumerCommands
         return reports;
     }
 
-    private static string TextOf(ConsumerActivity report, string state) => TerminalText.Escape(
-        $"{ConsumerId.Of(report)} is {state}, {report.LagMs / 1000} s behind{ConsumerReports.DescribeTrouble(report)}");
+    private static string TextOf(ConsumerActivity report, string state) => TerminalText.Escape(KnowsLag(report, state)
+        ? $"{ConsumerId.Of(report)} is {state}, {report.LagMs / 1000} s behind{ConsumerReports.DescribeTrouble(report)}"
+        : $"{ConsumerId.Of(report)} is {state}");
+
+    /// <summary>Only its own database has a projection's position.</summary>
+    private static bool KnowsLag(ConsumerActivity report, string state) => !report.IsProjection || state != Unreported;
 
     private static string StateOf(ConsumerActivity report) => report switch
     {
@@ -167,7 +207,7 @@ internal static class ConsumerCommands
         ["name"] = report.Name,
         ["kind"] = ConsumerId.Of(report).Kind,
         ["state"] = state,
-        ["lagSeconds"] = report.LagMs / 1000.0,
+        ["lagSeconds"] = KnowsLag(report, state) ? report.LagMs / 1000.0 : null,
         ["event"] = report.Event is { } open ? new JsonObject { ["id"] = open.Id, ["number"] = open.Number, ["name"] = open.Name } : null,
         ["error"] = report.ErrorType is "" ? null : $"{report.ErrorType}: {report.Error}",
     }.ToJsonString();

@@ -35,6 +35,7 @@ internal static class EntitiesCommand
             ScrubCommand.Create(access),
             ConsumerCommands.List(access),
             ConsumerCommands.Skip(access),
+            ConsumerCommands.Retire(access),
         };
         access.AddTo(command, withGroup: false);
         return command;

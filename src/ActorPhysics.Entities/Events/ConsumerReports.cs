@@ -24,6 +24,12 @@ internal sealed class ConsumerReports(EntityCaller own)
         return OneLine(report.ErrorType is "" ? at : $"{at}: {report.ErrorType}: {report.Error}");
     }
 
+    public static NodeProblem AbsenceOf(ConsumerId id)
+    {
+        string text = OneLine($"no process runs the {id}; start it, or run 'actorphysics entities retire-consumer' if it is no longer wanted");
+        return new NodeProblem(text, BlocksReadiness: false) { Stall = text };
+    }
+
     public void Add(ReadActivity report)
     {
         ConsumerGauges.Watch(this, Read);

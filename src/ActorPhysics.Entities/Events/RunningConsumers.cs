@@ -10,6 +10,7 @@ internal sealed class RunningConsumers(EntityCaller caller)
     private static readonly TimeSpan ReportPeriod = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<ConsumerId, (ConsumerProgress Progress, HashSet<CancellationToken> Runs)> _consumers = [];
+    private HashSet<ConsumerId> _started = [];
     private bool _isReporting;
 
     /// <summary>Null in a program without a host.</summary>
@@ -29,10 +30,15 @@ internal sealed class RunningConsumers(EntityCaller caller)
                 run.Register(() => Remove(id, run));
             }
 
+            if (caller.IsOfNode)
+            {
+                _started.Add(id);
+            }
+
             if (!_isReporting && !caller.IsOfNode && !caller.Runtime.IsSimulated)
             {
                 _isReporting = true;
-                _ = ReportAsync();
+                _ = Task.Run(ReportAsync, CancellationToken.None);
             }
 
             return progress;
@@ -44,6 +50,17 @@ internal sealed class RunningConsumers(EntityCaller caller)
         lock (_consumers)
         {
             return Closing.IsCancellationRequested ? [] : [.. _consumers.Values.Select(consumer => consumer.Progress.Read())];
+        }
+    }
+
+    /// <summary>Those of a node's own client that have begun since the last call, also if they have ended.</summary>
+    public HashSet<ConsumerId> TakeStarted()
+    {
+        lock (_consumers)
+        {
+            HashSet<ConsumerId> started = _started;
+            _started = [];
+            return started;
         }
     }
 
@@ -65,7 +82,6 @@ internal sealed class RunningConsumers(EntityCaller caller)
         ulong sender = caller.Runtime.NextId() | 1;
         for (bool hasConsumers = true; hasConsumers;)
         {
-            await Task.Delay(ReportPeriod, Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var report = new ReadActivity { Sender = sender };
             lock (_consumers)
             {
@@ -76,6 +92,7 @@ internal sealed class RunningConsumers(EntityCaller caller)
 
             // The cluster may be down, and a node of release 0.4.0 refuses it.
             await caller.ReportAsync(report).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(ReportPeriod, Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

@@ -170,6 +170,48 @@ public sealed class StallTests
         Task ProjectAsync() => frontEnd.Events<Renamed>("customer").ProjectAsync("remote", report.Names(), done.Token);
     }
 
+    [Theory]
+    [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task Health_shows_what_no_process_runs_until_it_runs_again_or_is_retired(Host host)
+    {
+        await using HostCluster cluster = await Customers.StartAsync(host, nodes: 3);
+        await using var report = new Report(Database.Sqlite, cluster.Folder);
+        await RenameAsync(cluster.EntitiesOf(1), "a=x");
+        var frontEnd = EntityClient.Remote(await cluster.ConnectAsync());
+        using CancellationTokenSource first = new(), done = new();
+        Task alive = ConsumeAsync(node: 3, "alive", done.Token);
+        Task ending = Task.WhenAll(
+            ConsumeAsync(node: 1, "mail", first.Token), frontEnd.Events<Renamed>("customer").ProjectAsync("names", report.Names(), first.Token));
+        await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("entities", "consumers")).Contains("projection 'names'"));
+        await first.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => ending);
+
+        string[] stalls = [];
+        await HostCluster.UntilAsync(async () => (stalls = await AllStallsAsync()).Length >= 2);
+        Assert.Collection(
+            stalls,
+            stall => Assert.Contains("no process runs the consumer 'mail' of 'customer'", stall),
+            stall => Assert.Contains("no process runs the projection 'names' of 'customer'", stall));
+        Assert.Contains("projection 'names' of 'customer' is unreported", await cluster.SucceedsAsync("entities", "consumers"));
+
+        Assert.Equal(1, (await cluster.RunAsync("entities", "retire-consumer", "customer", "alive")).ExitCode);
+        await cluster.SucceedsAsync("entities", "retire-consumer", "customer", "names");
+        Task again = ConsumeAsync(node: 2, "mail", done.Token);
+        await HostCluster.UntilAsync(async () => await AllStallsAsync() is []);
+        await done.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(alive, again));
+
+        Task ConsumeAsync(int node, string name, CancellationToken end) =>
+            cluster.EntitiesOf(node).Events<Renamed>("customer").ConsumeAsync(name, (_, _) => Task.CompletedTask, end);
+
+        async Task<string[]> AllStallsAsync()
+        {
+            string[] byNode = await Task.WhenAll(Enumerable.Range(1, 3).Select(node => StallsAsync(cluster, node)));
+            return [.. byNode.SelectMany(lines => lines.Split('\n', StringSplitOptions.RemoveEmptyEntries)).Order(StringComparer.Ordinal)];
+        }
+    }
+
     [Fact]
     public void A_hang_is_a_stall_and_neither_slow_progress_nor_one_failure_nor_idleness_is()
     {
@@ -203,9 +245,10 @@ public sealed class StallTests
         }
     }
 
-    private static async Task<string> StallsAsync(HostCluster cluster) => string.Join('\n', Health.OfNode(await cluster.StatusAsync(1)).Problems
-        .Where(problem => problem is { Kind: ProblemKind.StalledConsumer, Level: HealthLevel.Degraded })
-        .Select(problem => problem.Description));
+    private static async Task<string> StallsAsync(HostCluster cluster, int node = 1) =>
+        string.Join('\n', Health.OfNode(await cluster.StatusAsync(node)).Problems
+            .Where(problem => problem is { Kind: ProblemKind.StalledConsumer, Level: HealthLevel.Degraded })
+            .Select(problem => problem.Description));
 
     private static List<string> Measure()
     {
