@@ -16,6 +16,9 @@ internal sealed class ConsumerProgress(ConsumerId id, TimeProvider clock)
     private Step? _step;
     private Failure? _failure;
 
+    /// <summary>Of a projection whose event is rejected.</summary>
+    public ErasureSearch? Search { get; set; }
+
     /// <param name="oldest">The first event after the position.</param>
     public void Begin(FeedOffset position, StoredEvent oldest)
     {
@@ -67,6 +70,7 @@ internal sealed class ConsumerProgress(ConsumerId id, TimeProvider clock)
             if (_position != position)
             {
                 _position = position;
+                Search = null;
                 _oldestRecordedAtMs = null;
                 _failure = null;
             }
@@ -126,7 +130,8 @@ internal sealed class ConsumerProgress(ConsumerId id, TimeProvider clock)
     {
         string cause = fault is EntityException ? "" : fault.GetBaseException().Message;
         string text = fault.Message.Contains(cause, StringComparison.Ordinal) ? fault.Message : $"{fault.Message} {cause}";
-        return text[..Math.Min(text.Length, LongestError)];
+        string advice = ConstraintErrors.IsOfForeignKey(EventFailure.RejectionIn(fault)) ? ConstraintErrors.ForeignKeyAdvice : "";
+        return text[..Math.Min(text.Length, LongestError)] + advice;
     }
 
     private sealed record Step(long Since, StoredEvent? Handled);

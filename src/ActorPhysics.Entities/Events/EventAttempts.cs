@@ -13,7 +13,11 @@ internal sealed partial class EventAttempts(EntityClient entities, ConsumerId id
     public ConsumerProgress Progress => progress;
 
     /// <summary>Throws what the function throws. False if the event was skipped while the function ran, which it may still do.</summary>
-    public async Task<bool> RunAsync(StoredEvent stored, Func<CancellationToken, Task> handle, CancellationToken cancellation)
+    public Task<bool> RunAsync(StoredEvent stored, Func<CancellationToken, Task> handle, CancellationToken cancellation) =>
+        RunAsync(stored, forEvent: stored, handle, cancellation);
+
+    /// <summary>Tries an event for the sake of another. It is abandoned if either is skipped.</summary>
+    public async Task<bool> RunAsync(StoredEvent stored, StoredEvent forEvent, Func<CancellationToken, Task> handle, CancellationToken cancellation)
     {
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         progress.BeginStep(stored);
@@ -22,7 +26,8 @@ internal sealed partial class EventAttempts(EntityClient entities, ConsumerId id
             Task work = HandleAsync(abandon.Token);
             while (!await HasEndedWithinAsync(work, LookPeriod).ConfigureAwait(false))
             {
-                if (await IsSkippedAsync(stored).ConfigureAwait(false))
+                if (await IsSkippedAsync(stored).ConfigureAwait(false)
+                    || (forEvent != stored && await IsSkippedAsync(forEvent).ConfigureAwait(false)))
                 {
                     Task cancelled = entities.Caller.Runtime.CancelAsync(abandon);
                     await HasEndedWithinAsync(Task.WhenAll(cancelled, work), LookPeriod).ConfigureAwait(false);

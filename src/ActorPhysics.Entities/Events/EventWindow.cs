@@ -26,6 +26,8 @@ internal sealed class EventWindow(ProjectionPosition start, List<StoredEvent> fi
     /// <summary>0 if there is none.</summary>
     public int LastCutWithin(int count) => _cuts.FindLast(cut => cut <= count);
 
+    public int FirstCutAfter(int index) => _cuts.Find(cut => cut > index);
+
     public ProjectionPosition PositionAt(int cut)
     {
         int[] applied = [.. Enumerable.Range(0, _feed.Count).Where(index => IsApplied(index, cut))];

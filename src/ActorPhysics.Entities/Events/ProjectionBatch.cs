@@ -39,11 +39,18 @@ internal sealed class ProjectionBatch(
                     return null;
                 }
             }
-            catch (AbandonedException)
+            catch (AbandonedEventException)
             {
                 // The next transaction leaves that event out.
             }
         }
+    }
+
+    /// <summary>The events that must pass for a failure to end. A deferred constraint judges only whole transactions.</summary>
+    public StoredEvent[] EventsBlockedBy(EventFailure stuck)
+    {
+        int count = stuck.IsOfCommit ? window.FirstCutAfter(stuck.Index) : stuck.Index + 1;
+        return [.. window.Events.Take(count).Where((_, index) => !_skipped.Contains(index))];
     }
 
     private async Task<bool> TrySkipAsync(EventFailure? failure) =>
@@ -112,7 +119,8 @@ internal sealed class ProjectionBatch(
             int shorter = window.LastCutWithin(cut / 2) is > 0 and var half ? half : window.LastCutWithin(cut - 1);
             if (shorter == 0)
             {
-                return new Result(HasCommitted: false, new EventFailure(Enumerable.Range(0, cut).Except(_skipped).FirstOrDefault(), refusal));
+                int first = Enumerable.Range(0, cut).Except(_skipped).FirstOrDefault();
+                return new Result(HasCommitted: false, new EventFailure(first, refusal) { IsOfCommit = true });
             }
 
             cut = shorter;
@@ -205,7 +213,7 @@ internal sealed class ProjectionBatch(
         }
 
         _skipped.Add(index);
-        throw new AbandonedException();
+        throw new AbandonedEventException(stored);
 
         Task HandleAsync(CancellationToken token) =>
             apply(stored, new ProjectionTransaction(sql.Transaction, token) { IsolatesStatements = isolatesStatements });
@@ -213,7 +221,4 @@ internal sealed class ProjectionBatch(
 
     /// <param name="Refusal">All events were applied, and then the database refused the transaction.</param>
     private sealed record Result(bool HasCommitted, EventFailure? Stuck, DbException? Refusal = null);
-
-    /// <summary>Ends a transaction in which the function of a skipped event may still be running.</summary>
-    private sealed class AbandonedException : Exception;
 }

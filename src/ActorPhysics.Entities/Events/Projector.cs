@@ -117,12 +117,14 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
         }
 
         Position? reached = null;
-        if (await new ProjectionBatch(window, attempts, HandleAsync, TransactAsync, cancellation).RunAsync().ConfigureAwait(false) is { } stuck)
+        var batch = new ProjectionBatch(window, attempts, HandleAsync, TransactAsync, cancellation);
+        if (await batch.RunAsync().ConfigureAwait(false) is { } stuck)
         {
             attempts.Progress.Begin((reached ?? from).Offset, window.Events[stuck.Index]);
             attempts.Progress.Fail(stuck.Fault, window.Events[stuck.Index]);
+            var blockage = new Blockage(stuck, window.Events[stuck.Index], batch.EventsBlockedBy(stuck));
             if (stuck is { Rejection: not null, MayDependOnOrder: true }
-                && (reached ?? await TryEraseEarlyAsync(from, window.Events[..(stuck.Index + 1)], cancellation).ConfigureAwait(false)) is { } moved)
+                && (reached ?? await TryEraseEarlyAsync(from, blockage, attempts, cancellation).ConfigureAwait(false)) is { } moved)
             {
                 return moved;
             }
@@ -142,18 +144,67 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
         }
     }
 
-    private async Task<Position?> TryEraseEarlyAsync(Position from, List<StoredEvent> blocked, CancellationToken cancellation)
+    /// <summary>Goes on with the search where the last retry has left it. Returns null unless it has applied an erasure.</summary>
+    private async Task<Position?> TryEraseEarlyAsync(Position from, Blockage blockage, EventAttempts attempts, CancellationToken cancellation)
     {
-        var early = new EarlyErasure(after => ExplainLossAsync(Feed.ReadAsync(after, waits: false, cancellation)), HandleAsync);
-        if (!await early.TryFindMarksAsync(from.Applied).ConfigureAwait(false))
+        ConsumerProgress progress = attempts.Progress;
+        var fresh = new ErasureSearch((from.Row, blockage.Rejected.Row.Clock, blockage.Failure.Cause), from.Offset, Untried: []);
+        ErasureSearch search = progress.Search is { } earlier && earlier.Obstacle == fresh.Obstacle ? earlier : fresh;
+        for (; !await attempts.IsSkippedAsync(blockage.Rejected).ConfigureAwait(false); progress.Search = search)
         {
-            return null;
+            progress.BeginStep();
+            if (search.NeedsMarks
+                && await ExplainLossAsync(Feed.ReadAsync(search.ReadThrough, waits: false, cancellation)).ConfigureAwait(false) is [_, ..] page)
+            {
+                search = search.With(page, mark => !from.Applied.HasApplied(mark) && !Array.Exists(blockage.Events, each => each.Key == mark.Key));
+                continue;
+            }
+
+            try
+            {
+                (Position? moved, bool goesOn) = await TryMarksAsync(from, search.Next, blockage, attempts, cancellation).ConfigureAwait(false);
+                if (!goesOn)
+                {
+                    return moved;
+                }
+
+                search = search.Without(search.Next);
+            }
+            catch (AbandonedEventException skipped)
+            {
+                progress.Search = search.Without(skipped.Event);
+                break;
+            }
         }
 
-        return await TryMoveAsync(
-            from,
-            async sql => await early.ApplyOneAsync(blocked, sql).ConfigureAwait(false) is { } mark ? from.Applied.With(mark) : null,
-            cancellation).ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>The search goes on if the marks were tried in vain.</summary>
+    private async Task<(Position? Moved, bool GoesOn)> TryMarksAsync(
+        Position from, StoredEvent[] marks, Blockage blockage, EventAttempts attempts, CancellationToken cancellation)
+    {
+        StoredEvent[]? needed = null;
+        Position? moved = marks is [] ? null : await TryMoveAsync(from, EraseAsync, cancellation).ConfigureAwait(false);
+        return (moved, GoesOn: needed is []);
+
+        async Task<ProjectionPosition?> EraseAsync(ProjectionTransaction sql)
+        {
+            var early = new EarlyErasure(blockage.Events, blockage.Failure, sql, stored => AttemptAsync(stored, sql));
+            needed = await early.ApplyNeededAsync(marks).ConfigureAwait(false);
+            return needed is null or [] ? null : needed.Aggregate(from.Applied, (position, mark) => position.With(mark));
+        }
+
+        async Task AttemptAsync(StoredEvent stored, ProjectionTransaction sql)
+        {
+            if (!await attempts.RunAsync(stored, blockage.Rejected, HandleWithAsync, cancellation).ConfigureAwait(false))
+            {
+                throw new AbandonedEventException(stored);
+            }
+
+            Task HandleWithAsync(CancellationToken token) =>
+                HandleAsync(stored, new ProjectionTransaction(sql.Transaction, token) { IsolatesStatements = true });
+        }
     }
 
     /// <summary>Returns the new position; null if the work returns none, or another process has moved it.</summary>
@@ -186,6 +237,9 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
             throw EventFeedCheck.LostTables($"{_id.Type}/{_id.Name}", fault);
         }
     }
+
+    /// <param name="Events">The next events in order, which must pass for the failure to end.</param>
+    private sealed record Blockage(EventFailure Failure, StoredEvent Rejected, StoredEvent[] Events);
 
     private sealed record Position(ProjectionRow Row, ProjectionPosition Applied)
     {
