@@ -151,7 +151,7 @@ internal static class EntityCommands
             : null;
         if (outcome.Erases)
         {
-            ErasuresFeature.Begin(write, outcome.CancelsCalls);
+            ErasuresFeature.Begin(write, outcome);
         }
 
         if (outcome is { Origin: { } origin, Reply: { } reply })
@@ -164,7 +164,7 @@ internal static class EntityCommands
             ChangeState(write, outcome, patch);
         }
 
-        foreach (Feature feature in outcome.Deleted ? Feature.All : [])
+        foreach (Feature feature in outcome.Deleted || outcome.Erases ? Feature.All : [])
         {
             feature.OnDelete(write);
         }

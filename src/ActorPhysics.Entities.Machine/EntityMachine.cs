@@ -7,6 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -81,6 +82,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
         Verdict verdict = request switch
         {
+            { Commit: { } commit } when context.IsDecided && LaterErasures.TryCommitOvertaken(Tables, context, request.Key, commit) => Verdict.Done,
             { Commit: { } commit } => EntityCommands.Commit(Tables, context, request.Key, commit),
             { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
             { EraseResult: { } link } => TransactionResults.Erase(Tables, context, request.Key, link),
@@ -149,7 +151,12 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public bool IsRemoving(ulong clock) => Array.Exists(Feature.All, feature => feature.IsRemoving(Tables, clock));
 
-    public void EraseAgain(ReplicatedState shard, ReadOnlySpan<byte> erasures) => LaterErasures.Repeat(shard, Tables, erasures);
+    public void EraseAgain(ReplicatedState shard, ReadOnlySpan<byte> erasures, GroupId taker) =>
+        LaterErasures.Repeat(shard, Tables, erasures, taker);
+
+    public void EraseArrived(KeyOwnership keys, GroupId self, LogTime now) => LaterErasures.RepeatArrived(Tables, keys, self, now);
+
+    public IEnumerable<(string Key, string Reason)> ReadUnfinishedErasures() => UnfinishedErasures.Read(Tables);
 
     public IStoredQueues? QueuesAt(int machineVersion) =>
         machineVersion >= EntityRequests.SchedulerVersion ? _queues ??= new StoredQueues(this) : null;

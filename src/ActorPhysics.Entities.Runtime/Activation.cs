@@ -139,6 +139,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             return;
         }
 
+        if (replica is not null && OvertakesLastErasure(batch, replica))
+        {
+            OnAnswered(batch, PeerAnswer.Failed(ResponseOutcome.Overloaded, "the entity has yet to handle the message of its last erasure"));
+            return;
+        }
+
         batch.Commit.Version = Runtime.NewVersion();
         EntityRequest request = mustStore ? new() { Key = key, Commit = batch.Commit } : new() { Key = key, Check = batch.Commit };
         if (batch.Claims is [] && rows >= DeliveryWindow.LargeRows)
@@ -161,6 +167,14 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest or ResponseOutcome.Overloaded
         || (answer.Outcome == ResponseOutcome.Unavailable
             && EntityRequests.VersionOf(new EntityRequest { Commit = batch.Commit }) > batch.MachineVersion);
+
+    /// <summary>An erasure may have sent its entity an anonymous state, which a second one would turn into a dead letter.</summary>
+    private bool OvertakesLastErasure(Batch batch, ReplicaActor replica)
+    {
+        // An erasure ends its batch. One that comes by the entity's own message would wait for itself.
+        return batch.Commit.Outcomes[^1].Erases && _calls[batch.Results.Count - 1].Call.Queued is not { Number: not 0 }
+            && replica.ReadState(state => ErasedWork.IsOwnMessageDue(((EntityMachine)state.Machine).Tables, key));
+    }
 
     private void OnAnswered(Batch batch, PeerAnswer answer)
     {

@@ -155,12 +155,12 @@ internal sealed class Batch(
                 await known.RunAsync(known.IdOf(owner.Key), seen, call.Call.Message, services, now: now).ConfigureAwait(false);
             if (isLate)
             {
-                outcome = LateMessages.OnlySendsOf(outcome);
+                outcome = LateMessages.OnlySendsOf(call.Call, Marks.Erasure, outcome);
                 after = State;
             }
-            else if (Marks.Erasure is { } erasure && State.Bytes.IsEmpty)
+            else if (Marks.Erasure is { } erasure)
             {
-                LateMessages.RequireNoReturn(call.Call, erasure, outcome, nowMs);
+                LateMessages.RequireNoReturn(call.Call, erasure, exists: !State.Bytes.IsEmpty, outcome, nowMs);
             }
 
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);

@@ -50,7 +50,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         Crashes = client.Crashes;
         _consumers = new ConsumerReports(caller);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
-        Deliverer = new EntityDeliverer(caller);
+        Deliverer = new EntityDeliverer(caller, Types);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };

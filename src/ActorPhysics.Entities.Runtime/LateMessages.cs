@@ -7,6 +7,9 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>Keeps a message from before an erasure from bringing the entity back. See docs/design/erasure.md.</summary>
 internal static class LateMessages
 {
+    /// <summary>A job has seen its receiver exist. If that is erased now, the message is the earlier one, whatever the clocks say.</summary>
+    public const ulong SinceOfJob = 0;
+
     /// <summary>Whether the erased entity owed the message to itself, as it does an answer.</summary>
     public static bool IsOwn(EntityCall call, Tombstone? erasure) =>
         call.Queued is { Number: not 0 } queued && (queued.AfterErasure != 0 || queued.Number < erasure?.Clock);
@@ -25,23 +28,55 @@ internal static class LateMessages
             : new Outcome { Reply = new CallReply { IsErased = true } };
     }
 
-    /// <summary>All that counts of a handler that got an own message.</summary>
-    public static Outcome OnlySendsOf(Outcome outcome) => new()
+    /// <summary>All that counts of a handler that got an own message. A refusal leaves a dead letter, and the sends still go out.</summary>
+    public static Outcome OnlySendsOf(EntityCall call, Tombstone? erasure, Outcome outcome) => new()
     {
-        Reply = new CallReply { IsErased = true },
+        Reply = MayBeMissed(call, erasure, outcome)
+            ? new CallReply { Kind = ReplyKind.Refused, Reason = "It is from before an erasure, and the state that was kept lacks its effect." }
+            : new CallReply { IsErased = true },
         Sends = { outcome.Sends.Select(send => new Send(send) { AfterErasure = ErasedWork.Unanswered }) },
     };
 
     /// <summary>Another entity's message may be a payment, so it stays with its sender as a dead letter.</summary>
-    /// <param name="outcome">Of a handler that has found no entity.</param>
+    /// <param name="exists">Whether the handler has found an entity.</param>
     /// <exception cref="RefusedException">The message was sent before the erasure, and its handler stores something.</exception>
-    public static void RequireNoReturn(EntityCall call, Tombstone erasure, Outcome outcome, ulong nowMs)
+    public static void RequireNoReturn(EntityCall call, Tombstone erasure, bool exists, Outcome outcome, ulong nowMs)
     {
+        if (call.Queued is not { Number: 0 } queued || outcome.Erases || !Stores(outcome))
+        {
+            return;
+        }
+
+        // A job's message is the same for all receivers, so it brings nothing personal into a kept state.
+        if (exists && (erasure.Effects?.KeepsState != true || queued.Since == SinceOfJob))
+        {
+            return;
+        }
+
         // An erasure under a clock that was far ahead says nothing about the messages after its correction.
-        bool isEarlier = call.Queued is { Number: 0 } queued && queued.Since < erasure.Time && erasure.Time <= nowMs + (2 * ClockSkew.MaxMs);
-        if (isEarlier && !outcome.Erases && (outcome.HasState || outcome.Events.Count > 0))
+        bool isEarlier = queued.Since < erasure.Time && erasure.Time <= nowMs + (2 * ClockSkew.MaxMs);
+        if (isEarlier || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin)))
         {
             throw new RefusedException("The entity was erased after this message was sent, and the message would bring it back.");
         }
+    }
+
+    /// <summary>The former cluster may have sent it before the erasure. A requeue is an operator's decision to deliver it all the same.</summary>
+    private static bool IsSentAgainByRestore(Origin origin) => origin.HeadStartMs > 0 && !origin.Receipt.Span.Contains((byte)'#');
+
+    private static bool Stores(Outcome outcome) =>
+        outcome.HasState || outcome.Events.Count + outcome.Collections.Count > 0 || outcome.Timers.Any(timer => timer.Message is not null);
+
+    /// <summary>Whether an entity that goes on may lack something. A handler that only sends, such as a refund, has dealt with the message.</summary>
+    private static bool MayBeMissed(EntityCall call, Tombstone? erasure, Outcome outcome)
+    {
+        if (erasure?.Effects is { GoesOn: true })
+        {
+            bool hasActed = outcome.Erases || outcome.Sends.Count > 0;
+            return !hasActed || Stores(outcome) || outcome.Sends.Any(send => send.Entity == call.Key);
+        }
+
+        // Without a record of the erasure's effects, any plain message may carry an anonymous state.
+        return erasure?.Effects is null or { IsIncomplete: true } && call.Message is { Answer: null, Parts.Count: 0 } && Stores(outcome);
     }
 }

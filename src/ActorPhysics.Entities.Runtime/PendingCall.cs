@@ -56,6 +56,6 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
 
     /// <summary>Whether the machine must store the outcome. Otherwise a linearizable read confirms the state that it rests on.</summary>
     public bool MustStore(Outcome outcome) => IsDelivery
-        ? outcome.Reply.Kind == ReplyKind.Done || (outcome.Reply.Kind == ReplyKind.Refused && IsQuestion)
+        ? outcome.Reply.Kind == ReplyKind.Done || (outcome.Reply.Kind == ReplyKind.Refused && (IsQuestion || outcome.Sends.Count > 0))
         : call.MustRecord || outcome.HasEffect() || (!Origin.Receipt.IsEmpty && outcome.Reply.Kind != ReplyKind.Failed);
 }

@@ -54,4 +54,18 @@ public static class EntityActions
         ArgumentNullException.ThrowIfNull(entity);
         entity.Context.Erase(cancelCalls);
     }
+
+    /// <summary>
+    /// As <see cref="Erase(Entity)"/>, and in the same commit the entity goes on with an anonymous state, such as one with only its balance.
+    /// The timers, items and events that the handler adds afterwards are kept too. See docs/entities-erasure.md.
+    /// </summary>
+    /// <param name="state">It becomes <c>State</c>, and must hold no personal data.</param>
+    /// <param name="cancelCalls">Whether the pending calls of earlier handlers get no further attempt. Otherwise they are still made.</param>
+    public static void EraseAndKeep<TState>(this Entity<TState> entity, TState state, bool cancelCalls = false)
+        where TState : class, new()
+    {
+        ArgumentNullException.ThrowIfNull(entity);
+        ArgumentNullException.ThrowIfNull(state);
+        entity.Context.EraseAndKeep(state, cancelCalls);
+    }
 }

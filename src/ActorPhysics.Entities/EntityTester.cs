@@ -168,6 +168,7 @@ public sealed class EntityTester<TEntity, TState>
         if (outcome.Erases)
         {
             _events.Clear();
+            _timers.Clear();
         }
 
         _events.AddRange(copies.Events);
@@ -176,7 +177,7 @@ public sealed class EntityTester<TEntity, TState>
         _unanswered.AddRange(outcome.Sends.Select(send => send.Message).Where(request => request is { StepTag: not 0 }));
         _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));
         _cancelled.AddRange(outcome.Sends.Where(send => send.HasCancel).Select(send => send.Cancel));
-        if (fired is not null)
+        if (fired is not null && !outcome.Erases)
         {
             ulong due = fired.Schedule is { } schedule ? Calendar.FindNext(schedule, fired.Due) : fired.Due + fired.PeriodMs;
             outcome.Timers.Insert(0, new TimerRow(fired) { Due = due, Message = due > fired.Due ? fired.Message : null });

@@ -47,6 +47,17 @@ internal static class BackupState
         return framed;
     }
 
+    /// <summary>Copies a section in the form to which frames can be added.</summary>
+    public static void CopyAsReplay(BackupGroup group, Stream section, Stream output)
+    {
+        Span<byte> header = stackalloc byte[HeaderBytes];
+        section.Position = 0;
+        header = header[..section.ReadAtLeast(header, HeaderBytes, throwOnEndOfStream: false)];
+        output.Write(IsReplay(header) ? [] : ReplayHeader(group));
+        output.Write(header);
+        section.CopyTo(output);
+    }
+
     /// <summary>The machine's name, unchecked; null if the section holds no replicated state.</summary>
     public static string? PeekMachine(Stream section)
     {
@@ -126,7 +137,7 @@ internal static class BackupState
 
             if (!log.LaterErasures.IsEmpty)
             {
-                (state.Machine as IErasingMachine)?.EraseAgain(state, log.LaterErasures.Span);
+                (state.Machine as IErasingMachine)?.EraseAgain(state, log.LaterErasures.Span, new GroupId(log.Taker));
             }
 
             if (log.Check is { } due && state.Definition.IsBuiltIn && due.Index == state.Applied.Index.Value && due.Digest != state.Digest.Value)

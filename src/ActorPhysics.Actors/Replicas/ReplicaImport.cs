@@ -46,7 +46,7 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         try
         {
             Write(state, former, replay, journal, snapshots);
-            return state.RestoreWarning;
+            return state.RestoreWarning ?? DescribeUnfinishedErasures(state);
         }
         finally
         {
@@ -67,6 +67,15 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         {
             state.Close();
         }
+    }
+
+    private static string? DescribeUnfinishedErasures(ReplicatedState state)
+    {
+        const int MaxNamed = 1000;
+        string[] keys = [.. (state.Machine as IErasingMachine)?.ReadUnfinishedErasures().Take(MaxNamed).Select(each => each.Key) ?? []];
+        return keys is [] ? null
+            : $"has erasures that a restore cannot finish. Settle {string.Join(", ", keys.Distinct(StringComparer.Ordinal))}. "
+                + "'actorphysics outbox --dead' lists all, with what is missing.";
     }
 
     /// <summary>Places the spaces on the new nodes.</summary>

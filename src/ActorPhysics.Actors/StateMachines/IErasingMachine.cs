@@ -1,4 +1,6 @@
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Ownership;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -13,8 +15,15 @@ internal interface IErasingMachine
     /// <summary>Repeats, in a state from a backup, the erasures that came after it.</summary>
     /// <param name="shard">The state that holds this machine.</param>
     /// <param name="erasures">In the machine's own form, and of all shards.</param>
+    /// <param name="taker">The group that takes the keys in this shard's split or merge; default if none is known.</param>
     /// <exception cref="InvalidDataException">One of them cannot be repeated in this state.</exception>
-    void EraseAgain(ReplicatedState shard, ReadOnlySpan<byte> erasures);
+    void EraseAgain(ReplicatedState shard, ReadOnlySpan<byte> erasures, GroupId taker);
+
+    /// <summary>Repeats the erasures of keys that were on their way to this shard at the restore.</summary>
+    void EraseArrived(KeyOwnership keys, GroupId self, LogTime now);
+
+    /// <summary>What a restore could not finish, until an operator has settled it. Each row is read when it is asked for.</summary>
+    IEnumerable<(string Key, string Reason)> ReadUnfinishedErasures();
 }
 
 /// <param name="Clock">No erasure so far has a later one.</param>

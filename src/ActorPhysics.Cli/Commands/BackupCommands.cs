@@ -44,7 +44,7 @@ internal static class BackupCommands
                 if (parsed.GetValue(from) is { } archive)
                 {
                     using var input = new BackupInput(archive, parsed.GetValue(at), cancellation) { WithErased = parsed.GetValue(erased) };
-                    return input.Export(output).Manifest.Summary;
+                    return input.Export(output).Summary;
                 }
 
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
@@ -71,6 +71,10 @@ internal static class BackupCommands
         var file = new Argument<string>("file") { Description = "A file that 'backup' wrote, or the address of an archive." };
         Option<string?> at = BackupInput.TimeOption("--to");
         Option<bool> erased = BackupInput.ErasedOption();
+        var later = new Option<string[]>("--erasures-from")
+        {
+            Description = "Also erase what this later backup file or archive knows to be erased. Can be repeated.",
+        };
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
         var hold = new Option<bool>("--hold") { Description = "Start with timers, calls and effects paused, until 'outbox resume --all'." };
@@ -78,7 +82,7 @@ internal static class BackupCommands
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
         {
-            file, at, erased, data, majority, hold, verify, json,
+            file, at, erased, later, data, majority, hold, verify, json,
         };
         command.SetAction((parsed, cancellation) =>
         {
@@ -89,13 +93,18 @@ internal static class BackupCommands
                 ({ Length: > 0 } given, false) => given,
                 _ => throw new ArgumentException("give either --data with a folder, or --verify"),
             };
-            using var backup = new BackupInput(parsed.GetValue(file)!, parsed.GetValue(at), cancellation) { WithErased = parsed.GetValue(erased) };
+            using var backup = new BackupInput(parsed.GetValue(file)!, parsed.GetValue(at), cancellation)
+            {
+                WithErased = parsed.GetValue(erased),
+                ErasuresFrom = parsed.GetValue(later) ?? [],
+            };
             if (folder is null)
             {
                 return Task.FromResult(Verify(backup, parsed.GetValue(json)));
             }
 
             BackupSummary summary = BackupFile.Restore(() => backup.Sections, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
+            WarnOfMissedErasures(backup);
             return Task.FromResult(Report("restored", backup.SizeBytes, summary, folder, parsed.GetValue(json)));
         });
         return command;
@@ -104,10 +113,27 @@ internal static class BackupCommands
     private static int Verify(BackupInput backup, bool asJson)
     {
         var contents = BackupContents.Read(backup.Sections);
-        return Report("verified", backup.SizeBytes, contents.Summary, folder: null, asJson, contents);
+        WarnOfMissedErasures(backup);
+        return Report("verified", backup.SizeBytes, contents.Summary, folder: null, asJson, contents, backup.ReadUnfinishedErasures());
     }
 
-    private static int Report(string verb, long bytes, BackupSummary summary, string? folder, bool asJson, BackupContents? contents = null)
+    private static void WarnOfMissedErasures(BackupInput backup)
+    {
+        if (backup.MissesErasures)
+        {
+            Console.Error.WriteLine(
+                "warning: Entities that were erased after this backup come back. To prevent that, give --erasures-from a later backup or archive.");
+        }
+    }
+
+    private static int Report(
+        string verb,
+        long bytes,
+        BackupSummary summary,
+        string? folder,
+        bool asJson,
+        BackupContents? contents = null,
+        (string Key, string Reason)[]? unfinished = null)
     {
         string takenAt = summary.TakenAt.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
         string? settings = folder is null ? null : BackupFile.SettingsIn(folder);
@@ -126,6 +152,8 @@ internal static class BackupCommands
                 ["gaps"] = JsonText.ArrayOf(summary.Gaps, gap => new JsonObject { ["space"] = gap.Space, ["node"] = gap.Node == default ? null : gap.Node.Value, ["reason"] = gap.Reason }),
                 ["skippedSpaces"] = JsonText.ArrayOf(summary.SkippedSpaces, space => space),
                 ["contents"] = contents is null ? null : JsonText.ArrayOf(contents.Items, JsonOf),
+                ["unfinishedErasures"] = unfinished is null ? null
+                    : JsonText.ArrayOf(unfinished, each => new JsonObject { ["entity"] = each.Key, ["reason"] = each.Reason }),
             });
             return ExitCodes.Done;
         }
@@ -144,6 +172,11 @@ internal static class BackupCommands
         if (contents is not null)
         {
             Tables.Print(TableOf(contents));
+        }
+
+        foreach ((_, string reason) in unfinished ?? [])
+        {
+            Console.WriteLine(TerminalText.Escape($"to settle: {reason}"));
         }
 
         if (settings is not null)

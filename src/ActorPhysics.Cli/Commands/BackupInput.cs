@@ -1,7 +1,9 @@
 using System.CommandLine;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Backup;
+using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -11,16 +13,27 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
 {
     private IArchiveStore? _store;
     private GroupSpool? _spool;
+    private GroupSpool? _copy;
+    private BackupSections? _sections;
+    private bool _repeatsErasures;
 
     /// <summary>Whether an archive also gives the entities that were erased after that time.</summary>
     public bool WithErased { get; init; }
 
+    /// <summary>Later backup files or archives whose erasures are repeated too.</summary>
+    public string[] ErasuresFrom { get; init; } = [];
+
     /// <summary>The first use checks the whole backup.</summary>
-    public BackupSections Sections => field ??= ArchiveReader.IsArchive(address) ? OpenArchive()
-        : time is null ? OpenFile()
-        : throw new ArgumentException($"--at needs an archive of continuous backup, and '{address}' is none.");
+    public BackupSections Sections => _sections ??= WithOtherErasures(Open());
+
+    /// <summary>Whether entities come back that may have been erased since, although nobody has asked for that.</summary>
+    public bool MissesErasures => !WithErased && ErasuresFrom is [] && !ArchiveReader.IsArchive(address) && EntityShards.Any();
 
     public long SizeBytes => ArchiveReader.IsArchive(address) ? Sections.Manifest.Groups.Sum(Sections.SizeOf) : new FileInfo(address).Length;
+
+    private IEnumerable<BackupGroup> EntityShards => Sections.Manifest.Groups.Where(group => BackupErasures.HoldsEntities(Sections, group));
+
+    private bool HasErasures => (Sections.Manifest.Groups.Any(group => group.LastErasure > 1) || _repeatsErasures) && EntityShards.Any();
 
     public static Option<string?> TimeOption(params string[] aliases) => new("--at", aliases)
     {
@@ -30,18 +43,58 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
     public static Option<bool> ErasedOption() =>
         new("--with-erased") { Description = "With an archive: also take the entities that were erased after that time." };
 
-    /// <summary>Writes the archive's state as a backup file.</summary>
-    public RestoreChoice Export(Stream output)
+    /// <inheritdoc cref="BackupErasures.ReadUnfinished"/>
+    public (string Key, string Reason)[] ReadUnfinishedErasures() => HasErasures ? BackupErasures.ReadUnfinished(Sections) : [];
+
+    /// <summary>Writes the archive's state as a backup file. A base and its log hold erased data, so the file gets what they lead to.</summary>
+    public BackupManifest Export(Stream output)
     {
-        (ArchiveReader reader, RestoreChoice choice, GroupSpool spool) = Choose();
-        reader.Export(choice, spool, output);
-        return choice;
+        BackupSections backup = _sections = OpenArchive();
+        using var spool = GroupSpool.In(folder: null);
+        Dictionary<GroupId, BackupGroup> scrubbed = [];
+        foreach (BackupGroup shard in HasErasures ? EntityShards : [])
+        {
+            using Stream section = backup.Open(shard.Id);
+            ulong lastErasure = 0;
+            spool.Append(shard.Id, state => lastErasure = BackupErasures.WriteScrubbed(section, state));
+            scrubbed.Add(shard.Id, shard with { LastErasure = Math.Max(shard.LastErasure, lastErasure) });
+        }
+
+        BackupManifest manifest = backup.Manifest;
+        manifest = manifest with { Groups = [.. manifest.Groups.Select(group => scrubbed.GetValueOrDefault(group.Id, group))] };
+        ArchiveReader.WriteFile(new(backup.Name, manifest, id => scrubbed.ContainsKey(id) ? spool.OpenRead(id) : backup.Open(id)), output);
+        return manifest;
     }
 
     public void Dispose()
     {
+        _copy?.Dispose();
         _spool?.Dispose();
         _store?.Dispose();
+    }
+
+    private BackupSections Open() => ArchiveReader.IsArchive(address) ? OpenArchive()
+        : time is null ? OpenFile()
+        : throw new ArgumentException($"--at needs an archive of continuous backup, and '{address}' is none.");
+
+    private BackupSections WithOtherErasures(BackupSections backup)
+    {
+        // Encoded lists in a row read as one list.
+        List<byte> erasures = [];
+        foreach (string source in ErasuresFrom)
+        {
+            using var later = new BackupInput(source, time: null, cancellation);
+            erasures.AddRange(BackupErasures.Read(later.Sections, after: 0).Span);
+        }
+
+        if (erasures is [])
+        {
+            return backup;
+        }
+
+        _repeatsErasures = true;
+        _copy = GroupSpool.In(folder: null);
+        return ErasureFrames.AddTo(backup, ByteString.CopyFrom([.. erasures]), _copy);
     }
 
     private BackupSections OpenFile()
@@ -64,6 +117,7 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
     {
         (ArchiveReader reader, RestoreChoice choice, GroupSpool spool) = Choose();
         reader.Fetch(choice, spool).Run();
+        _repeatsErasures = !choice.LaterErasures.IsEmpty;
         return new BackupSections(_store!.Location, choice.Manifest, spool.OpenRead);
     }
 
@@ -75,7 +129,7 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
         var archive = new ArchiveObjects(_store, cancellation) { Keys = BackupKeys.Load(), ReadRetries = ArchiveObjects.PatientRetries };
         var reader = new ArchiveReader(archive);
         RestoreChoice choice = reader.Find(asked);
-        choice = WithErased ? choice : new ErasureSearch(archive, BackupStates.ReadErasures, () => GroupSpool.In(folder: null)).AddTo(choice);
+        choice = WithErased ? choice : new ErasureSearch(archive, BackupErasures.Read, () => GroupSpool.In(folder: null)).AddTo(choice);
         Console.Error.WriteLine($"reading the restore point of {ArchiveTime.Text(choice.Manifest.TakenAt)}");
         foreach (string warning in choice.Warnings)
         {

@@ -35,7 +35,7 @@ internal sealed class BackupShards(
             if (BackupState.PeekMachine(section) == EntityRequests.Name)
             {
                 hasShards = true;
-                Load(section);
+                Load(section, Read);
             }
         }
 
@@ -54,11 +54,12 @@ internal sealed class BackupShards(
     private static FileStream CreateScratch() =>
         new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 * 1024, FileOptions.DeleteOnClose);
 
-    private void Load(Stream section)
+    /// <summary>The state is valid only during the call of <paramref name="use"/>.</summary>
+    public static void Load(Stream section, Action<ReplicatedState> use)
     {
         if (section.Length <= MaxBytesInMemory || NodeStore.Obstacle is not null)
         {
-            Read(BackupState.Restore(EntityMachine.Definition, section));
+            use(BackupState.Restore(EntityMachine.Definition, section));
             return;
         }
 
@@ -66,7 +67,7 @@ internal sealed class BackupShards(
         try
         {
             using var store = new NodeStore(scratch.FullName, memoryBytes: 4 * MaxBytesInMemory, StorePorts.Local);
-            Read(BackupState.Restore(EntityMachine.Definition.OnDisk(store), section));
+            use(BackupState.Restore(EntityMachine.Definition.OnDisk(store), section));
         }
         finally
         {
@@ -101,6 +102,8 @@ internal sealed class BackupShards(
         var machine = (EntityMachine)EntityMachine.Definition.Create();
         var parts = StateParts.OfNewGroup();
         ParcelFormat.Absorb(keys, machine, parts);
-        onMovingKeys(shard.Rows is { KeepsDeparted: true } ? ((EntityMachine)shard.Machine).Departed() : machine, parts.Outbox.State);
+        EntityMachine departed = shard.Rows is { KeepsDeparted: true } ? ((EntityMachine)shard.Machine).Departed() : machine;
+        LaterErasures.RepeatDeparted(shard, departed.Tables);
+        onMovingKeys(departed, parts.Outbox.State);
     }
 }

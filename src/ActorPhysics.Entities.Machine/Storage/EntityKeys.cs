@@ -10,6 +10,7 @@ internal enum EntityTable : byte
     Catalog = (byte)'#',
     Queues = (byte)'$',
     Transit = (byte)'%',
+    MovingErasures = (byte)'&',
 
     // From here on, each key names an entity and moves with it.
     AwaitedAnswers = (byte)'a',

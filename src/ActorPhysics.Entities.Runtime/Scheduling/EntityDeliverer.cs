@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Schedules;
@@ -16,7 +17,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Attempts timers and messages, through the node's own client. Thread-safe.</summary>
-internal sealed class EntityDeliverer(EntityCaller caller)
+internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 {
     private const string InDoubt = "It is older than the entity's receipts, and may have been handled.";
 
@@ -37,7 +38,7 @@ internal sealed class EntityDeliverer(EntityCaller caller)
             Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt, HeadStartMs = attempt.HeadStartMs },
             Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
                 ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure }
-                : new Queued { Since = item.Since },
+                : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since },
         };
 
         AttemptResult result;
@@ -123,6 +124,9 @@ internal sealed class EntityDeliverer(EntityCaller caller)
 
         return dead;
     }
+
+    /// <summary>False once an operator has requeued the message.</summary>
+    private bool IsChosenByJob(Attempt attempt) => attempt.Item.ClosedReceipts == 0 && types.Find(attempt.Owner)?.State == typeof(JobState);
 
     private async ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(EntityCall call, TimeSpan timeout)
     {

@@ -21,6 +21,11 @@ internal sealed class TesterItems
 
     public void Apply(Outcome outcome)
     {
+        if (outcome.Erases)
+        {
+            _collections.Clear();
+        }
+
         foreach (CollectionEdits edits in outcome.Collections)
         {
             if (edits.Clears || !_collections.TryGetValue(edits.Name, out CollectionView? view))

@@ -55,9 +55,6 @@ internal static class BackupStates
         return unsettled;
     }
 
-    /// <inheritdoc cref="LaterErasures.Read"/>
-    public static ByteString ReadErasures(BackupSections backup, ulong after) => LaterErasures.Read(backup, after);
-
     private static BackupEntity ReadEntity(EntityTables tables, EntityRow row)
     {
         var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key) } };

@@ -66,6 +66,13 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         RunSteps(step, answer: null);
     }
 
+    /// <summary>An erasure takes the timers and answers for which the process waits.</summary>
+    public void EndWaits()
+    {
+        _position.SetStep(_position.Step, _position.StepSince, _position.StepCount, overdueAt: null, _position.GetWaits());
+        StoreWaits([]);
+    }
+
     /// <summary>Gives a new object of the state the step of the one before.</summary>
     public void CopyStepTo(ProcessState state) =>
         state.SetStep(_position.Step, _position.StepSince, _position.StepCount, _position.OverdueAt, _position.GetWaits());

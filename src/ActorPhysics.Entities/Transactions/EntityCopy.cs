@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -37,6 +38,9 @@ internal sealed class EntityCopy(ByteString key)
 
     /// <summary>The last value that the entity has taken in each unique index, by the index's stored name. Null if it has taken none.</summary>
     public Dictionary<string, ByteString>? Claimed { get; set; }
+
+    private bool IsChangedAndNotErased =>
+        !EntityRequests.IsInternal(key.Span) && Commit!.Outcomes.Count > 0 && !Commit.Outcomes.Any(each => each.Erases);
 
     public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
     {
@@ -90,12 +94,30 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>Only the last state is kept, so that no watcher sees the inside of a transaction.</summary>
     public void Add(Outcome outcome)
     {
-        if (outcome.ChangeCase != Outcome.ChangeOneofCase.None)
+        if (outcome.ChangeCase != Outcome.ChangeOneofCase.None && Commit!.Outcomes.LastOrDefault(each => each.HasState) is { } earlier)
         {
-            Commit!.Outcomes.LastOrDefault(earlier => earlier.HasState)?.ClearState();
+            earlier.ClearState();
+            if (earlier.Erases)
+            {
+                earlier.Deleted = true;
+            }
         }
 
         Commit!.Outcomes.Add(outcome);
+    }
+
+    /// <summary>Tells each erasure of a transaction which entities change with it, so that a restore can name them.</summary>
+    public static void LinkErasures(EntityCopy[] seen)
+    {
+        foreach (EntityCopy copy in seen.Where(static each => each.Row!.MachineVersion >= EntityRequests.KeptStateVersion))
+        {
+            foreach (Outcome erasure in copy.Commit!.Outcomes.Where(static each => each.Erases))
+            {
+                // A restore repeats the other erasures by itself. One key too many tells the shard that the list is cut.
+                IEnumerable<EntityCopy> others = seen.Where(static each => each.IsChangedAndNotErased).Take(Tombstones.MaxOthers + 1);
+                erasure.ChangedTogether.Add(others.Append(copy).Select(static each => each.Key));
+            }
+        }
     }
 
     public Commit CommitWithoutOutcomes() =>

@@ -36,7 +36,7 @@ internal static class RemoteHandlers
         commit.OrderedIndexes.AddRange([.. result.Declarations.OrderedIndexes.Except(commit.OrderedIndexes, StringComparer.Ordinal)]);
 
         ByteString state = outcome.StateAfter(before.Bytes);
-        EntityItems? items = state.IsEmpty ? null
+        EntityItems? items = state.IsEmpty || outcome is { Erases: true, Collections.Count: 0 } ? null
             : outcome.Collections.Count == 0 ? before.Items
             : EntityItems.Of(result.Collections, version, read => EntityCopy.ReadItemsAsync(caller, copy.Key, read));
         return (outcome, new StoredState(state, Items: items), [.. result.Claims]);

@@ -132,7 +132,7 @@ internal sealed class TransactionRound(EntityCaller caller)
             own.LastRecorder = copy.LastRecorder == 0 ? own.LastRecorder : copy.LastRecorder;
             _writers[copy.Key] = _writers.GetValueOrDefault(copy.Key) + 1;
             _bytes += copy.Commit.CalculateSize();
-            IsFull |= copy.Commit.Outcomes.Any(outcome => outcome.Deleted);
+            IsFull |= copy.Commit.Outcomes.Any(outcome => outcome.Deleted || outcome.Erases);
         }
     }
 }

@@ -139,6 +139,7 @@ internal sealed class TransactionRunner<T>(
     private Offer OfferOf(EntityTransaction attempt, T? result, ExceptionDispatchInfo? failure)
     {
         EntityCopy[] seen = attempt.End(keepsChanges: failure is null);
+        EntityCopy.LinkErasures(seen);
         if (key is null)
         {
             return new Offer(seen, Receipt: null);

@@ -305,6 +305,14 @@ internal sealed class EntityType
         {
             EntityItems items = context.FinishCollections();
             bool begins = !exists && (outcome.Timers.Any(timer => timer.Message is not null) || outcome.Collections.Any(HasValues));
+            if (outcome.Erases)
+            {
+                // The stored members that this build does not know may be personal too. Without a state below, the entity stays deleted.
+                state = new WorkingState(this, id, after);
+                begins |= exists;
+                outcome.Deleted = true;
+            }
+
             StoredState? changed = state.Save(context.State, evenIfUnchanged: begins);
             after = (changed ?? state.Before) with { Items = items };
             if (changed is not null)

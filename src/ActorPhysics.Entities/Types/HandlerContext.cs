@@ -42,8 +42,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public StepRunner? Process { get; set; }
     public Outcome Outcome { get; } = new();
 
-    /// <summary>As the handler finds them.</summary>
-    public EntityItems Items { get; init; } = EntityItems.None;
+    /// <summary>As the handler finds them, or as its erasure has left them.</summary>
+    public EntityItems Items { get; set; } = EntityItems.None;
 
     /// <exception cref="InvalidOperationException">The handler has called <see cref="Delete"/>.</exception>
     public WorkingCollections Collections => Outcome.Deleted
@@ -115,7 +115,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         if (Outcome.Timers.Any(timer => timer.Message is not null) || _deleted != type.StateCodec.Encode(State, maxBytes: int.MaxValue))
         {
             throw new InvalidOperationException(Outcome.Erases
-                ? "A change of the state or a timer after Erase would be lost. To go on with a new state, send this entity a message."
+                ? "A change of the state or a timer after Erase would be lost. To go on with a new state, call EraseAndKeep."
                 : "A change of the state or a timer after Delete would be lost. To start afresh, assign a new State instead.");
         }
     }
@@ -177,11 +177,26 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Copies?.Events.Clear();
         Outcome.CancelsCalls |= cancelsCalls;
 
-        // A plain message to itself is how an entity goes on with an anonymous state.
+        // A plain message to itself is how programs without EraseAndKeep go on with an anonymous state.
         foreach (Send send in Outcome.Sends.Where(send => send.Entity != type.KeyOf(id) || send.Questions.Count > 0))
         {
             send.AfterErasure = ErasedWork.Answered;
         }
+    }
+
+    public void EraseAndKeep(object kept, bool cancelsCalls)
+    {
+        Erase(cancelsCalls);
+        foreach (Send send in Outcome.Sends)
+        {
+            send.AfterErasure = ErasedWork.Answered;
+        }
+
+        Outcome.ClearDeleted();
+        _collections = null;
+        Items = EntityItems.None;
+        State = kept;
+        Process?.EndWaits();
     }
 
     public void Call(string destination, object request, CallOptions? options)

@@ -20,7 +20,7 @@ internal static class Outcomes
 
     public static bool HasEffect(this Outcome outcome) =>
         outcome is not { ChangeCase: Outcome.ChangeOneofCase.None, CancelsCalls: false, PutBack: null, Steering: Steering.None }
-        || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count > 0;
+        || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count + outcome.ChangedTogether.Count > 0;
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
 
@@ -44,7 +44,7 @@ internal static class Outcomes
             }
         }
 
-        if (machineVersion >= EntityRequests.PatchVersion && outcome.State.Length >= MinPatchedBytes
+        if (machineVersion >= EntityRequests.PatchVersion && outcome.State.Length >= MinPatchedBytes && !outcome.Erases
             && StatePatch.TryCreate(before.Span, outcome.State.Span, outcome.State.Length / 2) is { } patch)
         {
             outcome.Patch = UnsafeByteOperations.UnsafeWrap(patch);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Hosting.Monitoring;
 internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Paused, LogTime Now)
 {
     private const int MaxQueuesNamed = 3;
+    private const int MaxEntitiesNamed = 10;
 
     private static readonly TimeSpan LateAfter = TimeSpan.FromMinutes(1);
     private static readonly Backlog None = new([], PausedQueues.None, default);
@@ -23,6 +25,9 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
 
     private bool HasNoRoomForDead { get; init; }
 
+    /// <summary>The first entities in the queue <see cref="OwedQueues.Erasures"/>.</summary>
+    private string[] Unsettled { get; init; } = [];
+
     /// <summary>Call it on the loop.</summary>
     public static Backlog Of(NodeCore node, ReplicaActor replica)
     {
@@ -32,9 +37,11 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         }
 
         LogTime now = node.Clock.WallTime;
-        return new Backlog(OwedWork.ReadQueues(replica, now), replica.Outbox.Paused, now)
+        ImmutableArray<QueueStatus> queues = OwedWork.ReadQueues(replica, now);
+        return new Backlog(queues, replica.Outbox.Paused, now)
         {
             HasNoRoomForDead = replica.Outbox.Dead.Count >= OutboxState.MostDead,
+            Unsettled = queues.Any(queue => queue.Name == OwedQueues.Erasures) ? replica.ReadState(ReadUnsettled) ?? [] : [],
         };
     }
 
@@ -46,9 +53,12 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         QueueStatus[] late = [.. All.Where(queue => !queue.IsPaused && queue.AgeAt(Now) >= LateAfter).OrderBy(queue => queue.Oldest)];
         string[] full = [.. All.Select(queue => queue.Name).Where(name => isFull?.Invoke(name) == true)];
         string?[] notices =
-            [Pauses(), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness), DeadLetters()];
+            [Pauses(), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters()];
         return [.. notices.OfType<string>()];
     }
+
+    private static string[] ReadUnsettled(ReplicatedState state) =>
+        [.. (state.Machine as IErasingMachine)?.ReadUnfinishedErasures().Take(MaxEntitiesNamed).Select(each => each.Key) ?? []];
 
     private static string Quoted(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"'{name}'"));
 
@@ -70,7 +80,7 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
     {
         string[] unknown =
         [
-            .. All.Where(queue => queue.Pending + queue.Dead > 0 && !OwedQueues.IsOfEntities(queue.Name))
+            .. All.Where(queue => queue.Pending + queue.Dead > 0 && !OwedQueues.IsOfEntities(queue.Name) && queue.Name != OwedQueues.Erasures)
                 .Select(queue => queue.Name).Except(known, StringComparer.Ordinal),
         ];
         return unknown is [] ? null
@@ -90,6 +100,10 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         };
         return $"{facts} The node's log names the cause if attempts fail; otherwise the queue's policy may be too tight.";
     }
+
+    private string? Erasures() => Unsettled is [] ? null
+        : $"A restore could not finish what erasures had caused, as in {Quoted(Unsettled.Distinct(StringComparer.Ordinal))}. "
+            + $"Settle the entities that the dead letters in '{OwedQueues.Erasures}' name, and then drop those.";
 
     private string? DeadLetters() => Dead == 0 ? null
         : $"It has {Dead} dead letter(s), in {Few([.. All.Where(queue => queue.Dead > 0).Select(queue => queue.Name)])}. "

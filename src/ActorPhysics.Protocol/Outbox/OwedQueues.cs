@@ -12,6 +12,9 @@ public static class OwedQueues
     /// <summary>Messages between entities, and the answers to their calls.</summary>
     public const string Messages = OutboundEffect.EntityDestination;
 
+    /// <summary>Has only dead letters, which name the erasures that a restore could not finish.</summary>
+    public const string Erasures = "$erasures";
+
     public static string Of(OutboundEffect effect) => effect is { Destination: Messages, OrderingKey: "" } ? Timers : effect.Destination;
 
     /// <summary>Whether entities handle the queue's items, and no other system.</summary>

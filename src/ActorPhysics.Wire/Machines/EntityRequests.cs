@@ -154,7 +154,7 @@ internal static class EntityRequests
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
                 : 1;
-            version = Math.Max(version, needed);
+            version = Math.Max(version, NeedsKeptStateVersion(outcome) ? KeptStateVersion : needed);
         }
 
         return version;
@@ -191,6 +191,8 @@ internal static class EntityRequests
             return null;
         }
     }
+
+    private static bool NeedsKeptStateVersion(Outcome outcome) => outcome is { Erases: true, Deleted: false } or { ChangedTogether.Count: > 0 };
 
     private static bool NeedsProcessVersion(Outcome outcome) =>
         outcome.Steering != Steering.None || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.Message is { StepTag: not 0 }));
@@ -241,7 +243,8 @@ internal static class EntityRequests
     private static bool IsValid(Outcome outcome) =>
         IsValid(outcome.Origin)
             && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
-        && outcome is { Steering: >= Steering.None and <= Steering.Resume } and not { Erases: true, Deleted: false }
+        && outcome is { Steering: >= Steering.None and <= Steering.Resume }
+        && (!outcome.Erases || (outcome.ChangeCase != Outcome.ChangeOneofCase.None && outcome.ChangedTogether.All(static key => IsKey(key.Span))))
         && (outcome.PutBack is null || ((outcome.HasState || outcome.HasPatch) && IsValid(outcome.PutBack)))
         && (outcome.Events.Count == 0 || outcome.Events.All(static each => each.Name.Length > 0))
         && (outcome.Collections.Count == 0 || outcome.Collections.All(IsValid))

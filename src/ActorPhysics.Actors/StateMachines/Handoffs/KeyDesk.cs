@@ -319,6 +319,7 @@ internal sealed class KeyDesk
         sessions.Absorb(brought);
         Incoming.Clear();
         Ownership = Ownership.Absorbed();
+        (_machine as IErasingMachine)?.EraseArrived(Ownership, self, sessions.Time);
         return new HandoffAnswer(HandoffRefusal.None, "", seal, seal.LengthBytes, IsOwned: true);
     }
 

@@ -13,20 +13,21 @@ internal sealed class ErasuresFeature : Feature
 
     public override Table[] Tables =>
     [
+        Table.OfShard(EntityTable.MovingErasures),
         Table.BesideState(EntityTable.Erasures, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
         Table.BesideState(EntityTable.Tombstones, afterDeletion: Remains.RowsWithoutData, afterErasure: Remains.RowsWithoutData),
     ];
 
     /// <summary>Call before the outcome stores anything.</summary>
-    public static void Begin(in EntityWrite write, bool cancelsCalls)
+    public static void Begin(in EntityWrite write, Outcome outcome)
     {
         Tombstones.NoteRemoval(write.Tables, write.Context);
         if (write.Context.MachineVersion >= EntityRequests.TombstoneVersion)
         {
-            Tombstones.Add(write, cancelsCalls);
+            Tombstones.Add(write, outcome);
         }
 
-        var rest = new ErasureRow { CancelsCalls = cancelsCalls };
+        var rest = new ErasureRow { CancelsCalls = outcome.CancelsCalls };
         foreach (Feature feature in All)
         {
             feature.OnErase(write, rest);

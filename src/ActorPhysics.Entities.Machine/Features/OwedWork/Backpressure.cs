@@ -23,7 +23,8 @@ internal static class Backpressure
         }
 
         bool takesReceipt = outcome is { Origin.Receipt.IsEmpty: false, Reply: not null };
-        return !outcome.Deleted && (growsState || sends > 0 || takesReceipt || outcome.Timers.Any(timer => timer.Message is not null));
+        bool removes = outcome.Deleted || outcome.Erases;
+        return !removes && (growsState || sends > 0 || takesReceipt || outcome.Timers.Any(timer => timer.Message is not null));
     }
 
     private static bool IsMessage(Outcome outcome) => outcome.Origin is { Caller: 0, Receipt.Span: [(byte)'m', ..] };

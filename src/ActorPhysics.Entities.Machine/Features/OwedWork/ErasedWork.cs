@@ -33,6 +33,16 @@ internal static class ErasedWork
         && Tombstones.Find(tables, entity) is { } last && item.Number < last.Clock
         && (last.CancelsCalls || IsCancelling(tables, entity, since: item.Number));
 
+    /// <summary>Whether a message to itself from the time of the entity's last erasure is about to be delivered.</summary>
+    public static bool IsOwnMessageDue(EntityTables tables, ByteString entity)
+    {
+        var own = new OwedItem { Queue = OwedQueues.Messages, Call = new EntityCall { Key = entity } };
+        return Tombstones.Find(tables, entity.Span) is { } last
+            && tables.Lanes.Find(OwedKeys.Lane(entity.Span, own)) is { State: LaneState.Ready, Head.Attempts: 0 } lane
+            && lane.Head.Since <= last.Time
+            && !SteeringFeature.IsPaused(tables, entity.Span);
+    }
+
     /// <summary>The followers come first, because one may become the head of its lane between two steps.</summary>
     public static ByteString StartOf(ReadOnlySpan<byte> entity) => ByteString.CopyFrom(EntityKeys.Owned(EntityTable.Followers, entity, []));
 

@@ -54,11 +54,7 @@ internal sealed class EntityRows(EntityTables tables)
     {
         if (row.State.Length < MinBaseBytes)
         {
-            if (row.HasEdits)
-            {
-                tables.Store.Delete(BaseKeyOf(entity));
-                row.ClearEdits();
-            }
+            DropBase(entity, row);
         }
         else if (!row.HasEdits)
         {
@@ -73,6 +69,15 @@ internal sealed class EntityRows(EntityTables tables)
         {
             tables.Store.Put(BaseKeyOf(entity), row.State.Span);
             row.Edits = ByteString.Empty;
+        }
+    }
+
+    public void DropBase(ReadOnlySpan<byte> entity, EntityRow row)
+    {
+        if (row.HasEdits)
+        {
+            tables.Store.Delete(BaseKeyOf(entity));
+            row.ClearEdits();
         }
     }
 

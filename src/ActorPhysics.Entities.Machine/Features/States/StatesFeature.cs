@@ -29,6 +29,15 @@ internal sealed class StatesFeature : Feature
         },
     ];
 
+    /// <summary>A state that follows in the same commit would otherwise be stored as edits of the erased one.</summary>
+    public override void OnErase(in EntityWrite write, ErasureRow rest)
+    {
+        if (write.Context.MachineVersion >= EntityRequests.KeptStateVersion)
+        {
+            write.Tables.Rows.DropBase(write.Entity, write.Row);
+        }
+    }
+
     public override void AfterCommit(in EntityWrite write, ByteString before)
     {
         EntityRow row = write.Row;

@@ -141,12 +141,8 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             }
         }
 
-        byte[] erasures = BackupState.Frame(new() { LaterErasures = choice.LaterErasures });
-        foreach (BackupGroup group in choice.Manifest.Groups.Where(group => replayed.Contains(group.Id) && MayErase(choice, group)))
-        {
-            spool.Append(group.Id, erasures);
-        }
-
+        BackupGroup[] shards = [.. choice.Manifest.Groups.Where(group => replayed.Contains(group.Id) && MayErase(choice, group))];
+        ErasureFrames.Append(spool, choice.Manifest, shards, choice.LaterErasures);
         return reached.Groups.SequenceEqual(choice.Manifest.Groups) ? checks
             : throw new InvalidDataException($"The archive '{archive.Location}' no longer has the restore point that was chosen.");
     }
@@ -155,12 +151,17 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
     public void Export(RestoreChoice choice, GroupSpool spool, Stream output)
     {
         Fetch(choice, spool).Run();
+        WriteFile(new BackupSections(archive.Location, choice.Manifest, spool.OpenRead), output);
+    }
+
+    public static void WriteFile(BackupSections backup, Stream output)
+    {
         using var writer = new BackupWriter(output, CancellationToken.None);
-        writer.BeginAsync(choice.Manifest).GetAwaiter().GetResult();
+        writer.BeginAsync(backup.Manifest).GetAwaiter().GetResult();
         byte[] chunk = new byte[1024 * 1024];
-        foreach (BackupGroup group in choice.Manifest.Groups)
+        foreach (BackupGroup group in backup.Manifest.Groups)
         {
-            using Stream section = spool.OpenRead(group.Id);
+            using Stream section = backup.Open(group.Id);
             int length;
             do
             {

@@ -2,6 +2,7 @@ using ActorPhysics.Entities;
 
 public sealed record Deposit(string Account, uint Cents) : IRequest<Balance>;
 public sealed record Withdraw(uint Cents) : IRequest<Balance>;
+public sealed record ForgetOwner;
 public sealed record Balance(long Cents);
 
 public sealed class AccountState
@@ -24,4 +25,7 @@ public sealed class Account : Entity<AccountState>
         State.Cents -= withdraw.Cents;
         return new Balance(State.Cents);
     }
+
+    /// <summary>Erases all that is stored about the owner, with past states and replies. Only the balance stays.</summary>
+    public void Handle(ForgetOwner _) => this.EraseAndKeep(new AccountState { Cents = State.Cents });
 }

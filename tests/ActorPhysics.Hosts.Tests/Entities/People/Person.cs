@@ -14,6 +14,8 @@ public sealed record Keep(Place Place, string Text) : IRequest<string>;
 
 public sealed record Forget(bool CancelsCalls = false, string? NewName = null);
 
+public sealed record KeepOnlyName;
+
 public sealed record Tell(string Id, string Greeting, Keep Message);
 
 public sealed record Pay(string Card) : IRequest<string>;
@@ -100,6 +102,8 @@ public sealed class Person : Entity<PersonState>
 
         this.Erase(forget.CancelsCalls);
     }
+
+    public void Handle(KeepOnlyName _) => this.EraseAndKeep(new PersonState { Name = State.Name });
 
     public void Handle(Tell tell)
     {

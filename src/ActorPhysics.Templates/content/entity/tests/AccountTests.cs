@@ -16,6 +16,17 @@ public sealed class AccountTests
         Assert.Equal(new Balance(0), await account.AskAsync(new Withdraw(500)));
     }
 
+    [Fact]
+    public async Task An_erasure_keeps_the_balance()
+    {
+        var account = new EntityTester<Account, AccountState>("anna") { Json = """{"cents":500,"owner":"Anna"}""" };
+
+        await account.AskAsync(new ForgetOwner());
+
+        Assert.DoesNotContain("Anna", account.Json);
+        Assert.Equal(new Balance(0), await account.AskAsync(new Withdraw(500)));
+    }
+
     // Add the state of each release that you deploy.
     [Theory]
     [InlineData("""{"cents":500}""")]
