@@ -7,7 +7,7 @@ public sealed record GetProfile : IRequest<Profile>;
 
 public sealed record Profile(string Name, string Email);
 
-/// <summary>Erases the customer. Orders hold only the customer's id, so they stay.</summary>
+/// <summary>Erases the name and the address, and keeps an anonymous customer. Orders hold only the customer's id, so they stay.</summary>
 public sealed record Forget;
 
 /// <summary>An event of a customer.</summary>

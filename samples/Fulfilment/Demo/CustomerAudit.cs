@@ -14,6 +14,8 @@ internal sealed class CustomerAudit(Plan plan, ActorPhysicsClient client, Checkl
     {
         Dictionary<string, CustomerState> stored = await _entities.ListAllAsync<CustomerState>(EntityTypes.Customer, cancellation);
         checks.Compare("in each tenant, exactly one rival got the contested e-mail address", Plan.Tenants, winners.Select(winner => winner.Tenant));
+        stored.Remove(plan.Erased.Id, out CustomerState? kept);
+        checks.Compare("the erased customer has kept only its tenant", [plan.Erased.Tenant], [$"{kept?.Tenant}{kept?.Name}{kept?.Email}"]);
         checks.Compare(
             "the stored customers are those who were accepted and not erased, with their names in two parts",
             from customer in plan.Customers.Concat(winners)

@@ -12,5 +12,5 @@ internal sealed class Customer : Entity<CustomerState>
 
     public Profile Handle(GetProfile _) => new(State.Name, State.Email ?? throw new RefusedException("There is no such customer."));
 
-    public void Handle(Forget _) => this.Erase();
+    public void Handle(Forget _) => this.EraseAndKeep(new CustomerState { Tenant = State.Tenant });
 }
