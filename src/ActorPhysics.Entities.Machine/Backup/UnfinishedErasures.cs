@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -13,6 +14,9 @@ namespace ActorPhysics.Entities.Machine;
 internal static class UnfinishedErasures
 {
     private const string Request = "$erasure";
+
+    // No other work has this clock, so the notes lie together among the dead letters.
+    private const ulong ClockOfIds = 1;
 
     /// <summary>Call before the entity is erased again.</summary>
     public static void Note(EntityTables tables, Tombstone erasure, LogTime now)
@@ -34,8 +38,8 @@ internal static class UnfinishedErasures
     /// <inheritdoc cref="IErasingMachine.ReadUnfinishedErasures"/>
     public static IEnumerable<(string Key, string Reason)> Read(EntityTables tables)
     {
-        // Their ids have no group and the lowest clock, so they come before all other dead letters.
-        StoreCursor row = tables.Scan(EntityTable.DeadLetters);
+        var first = new EffectId(default, new Coordinate(default, default, default, new LogIndex(ClockOfIds)), default, 0);
+        StoreCursor row = tables.Store.Scan(OwedKeys.Dead(EffectIds.Encode(first).Span, []), [(byte)EntityTable.DeadLetters + 1]);
         while (row.MoveNext() && DeadRow.Parser.ParseFrom(row.Value) is { Item.Queue: OwedQueues.Erasures } note)
         {
             yield return (note.Item.Call.Key.ToStringUtf8(), note.Reason);
@@ -68,7 +72,7 @@ internal static class UnfinishedErasures
         string reason = $"{erasure.Key.ToStringUtf8()} {text}";
         var item = new OwedItem
         {
-            Id = EffectIds.OfClock(clock: 1, reason),
+            Id = EffectIds.OfClock(ClockOfIds, reason),
             Queue = OwedQueues.Erasures,
             Call = new EntityCall { Key = about, Message = new Message { Name = Request } },
             Since = erasure.Time,
