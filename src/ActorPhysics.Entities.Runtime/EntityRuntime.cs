@@ -52,7 +52,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         _consumers = new ConsumerReports(caller);
         _absent = new AbsentConsumers(node, this, _consumers);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
-        Deliverer = new EntityDeliverer(caller);
+        Deliverer = new EntityDeliverer(caller, Types);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };
