@@ -31,7 +31,7 @@ public sealed partial class FeatureTests
 
     // These have rows only in the middle of a large job, or under an earlier version of the machine.
     private static readonly EntityTable[] Transient =
-        [EntityTable.Erasures, EntityTable.ErasedInFeed, EntityTable.AwaitedAnswers, EntityTable.TimerCancellations];
+        [EntityTable.Erasures, EntityTable.ErasedInFeed, EntityTable.AwaitedAnswers, EntityTable.TimerCancellations, EntityTable.ArrivingTimers];
 
     private static readonly Table[] Tables = [.. Feature.All.SelectMany(feature => feature.Tables)];
     private static readonly Table[] Moving = Array.FindAll(Tables, table => table.MovesWithEntity);

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
@@ -16,12 +17,18 @@ namespace ActorPhysics.Cli.Entities;
 /// </summary>
 internal static class EntityContents
 {
-    public const string Collections = "collections";
-    public const string Timers = "timers";
+    private const string Collections = "collections";
+    private const string Timers = "timers";
+    private const string Awaited = "awaited";
+
+    // A process's delay a second time, because it belongs to the state, and must keep its cause in a line whose timers were removed.
+    private const string Delay = "delay";
 
     private const int ShownNameLength = 80;
 
-    /// <summary>The two members, each after a comma.</summary>
+    public static string[] Members => [Collections, Timers, Awaited, Delay];
+
+    /// <summary>The members, each after a comma.</summary>
     public static string Write(PutBack contents)
     {
         var text = new ArrayBufferWriter<byte>();
@@ -35,20 +42,24 @@ internal static class EntityContents
             }
 
             json.WriteEndObject();
-            json.WriteStartObject(Timers);
-            foreach (TimerRow timer in contents.Timers)
+            Write(json, Timers, contents.Timers.Select(Named));
+            if (contents.Timers.FirstOrDefault(timer => timer.Name == StepRunner.DelayTimer) is { } delay)
             {
-                json.WriteBase64String(timer.Name, new TimerRow(timer) { Name = "" }.ToByteArray());
+                Write(json, Delay, [Named(delay)]);
             }
 
-            json.WriteEndObject();
+            if (contents.Awaited.Count > 0)
+            {
+                Write(json, Awaited, contents.Awaited.Select((work, place) => ($"{place:000} {work.Send.Message.Name}", (IMessage)work)));
+            }
+
             json.WriteEndObject();
         }
 
         return "," + TerminalText.Escape(Encoding.UTF8.GetString(text.WrittenSpan[1..^1]));
     }
 
-    /// <summary>Null if the line has neither member.</summary>
+    /// <summary>Null if the line has none of the members.</summary>
     /// <exception cref="FormatException">One is not as an export writes it.</exception>
     public static PutBack? Read(JsonElement line)
     {
@@ -59,7 +70,22 @@ internal static class EntityContents
         };
         contents.Collections.Add(contents.ReplacesCollections ? ReadEach(collections, Collections, ReadCollection) : []);
         contents.Timers.Add(contents.ReplacesTimers ? ReadEach(timers, Timers, ReadTimer) : []);
-        return contents.ReplacesCollections || contents.ReplacesTimers ? contents : null;
+        contents.Timers.Add(!contents.ReplacesTimers && line.TryGetProperty(Delay, out JsonElement delay) ? ReadEach(delay, Delay, ReadTimer) : []);
+        contents.Awaited.Add(line.TryGetProperty(Awaited, out JsonElement awaited) ? ReadEach(awaited, Awaited, ReadAwaited) : []);
+        return Array.Exists(Members, member => line.TryGetProperty(member, out _)) ? contents : null;
+    }
+
+    private static (string Name, IMessage Row) Named(TimerRow timer) => (timer.Name, new TimerRow(timer) { Name = "" });
+
+    private static void Write(Utf8JsonWriter json, string member, IEnumerable<(string Name, IMessage Row)> rows)
+    {
+        json.WriteStartObject(member);
+        foreach ((string name, IMessage row) in rows)
+        {
+            json.WriteBase64String(name, row.ToByteArray());
+        }
+
+        json.WriteEndObject();
     }
 
     private static void Write(Utf8JsonWriter json, CollectionEdits collection)
@@ -128,6 +154,12 @@ internal static class EntityContents
         return stored.Length <= EntityType.MaxOutcomeBytes
             ? new Item { Key = key, Value = stored }
             : throw new FormatException($"An item has more than {EntityType.MaxOutcomeBytes} bytes.");
+    }
+
+    private static AwaitedWork ReadAwaited(JsonProperty member)
+    {
+        AwaitedWork work = AwaitedWork.Parser.WithDiscardUnknownFields(discardUnknownFields: true).ParseFrom(member.Value.GetBytesFromBase64());
+        return EntityRequests.IsValidInPutBack(work) ? work : throw new FormatException("It is incomplete.");
     }
 
     private static TimerRow ReadTimer(JsonProperty member)

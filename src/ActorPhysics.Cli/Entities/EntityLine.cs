@@ -24,7 +24,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     private const string LastOwnMember = "lastOwnMember";
 
     private static readonly string[] Members =
-        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", EntityContents.Collections, EntityContents.Timers];
+        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", .. EntityContents.Members];
 
     /// <summary>Null if the line has only a state.</summary>
     public PutBack? Contents { get; init; }

@@ -99,7 +99,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         if (line.Contents is not null)
         {
             // The node checks the kinds before any page of items is sent.
-            repair.PutBack = new PutBack();
+            repair.PutBack = PagedPutBack.HeadOf(line.Contents);
             repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
             repair.SameAtVersion = await ExplainAsync(new ContentsComparison(Caller, line.Key, cancellation).FindSameVersionAsync(line.Contents));
         }

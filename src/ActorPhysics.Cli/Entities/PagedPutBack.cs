@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -13,20 +14,31 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
     private const int PageRows = 1000;
     private const int PageBytes = 128 * 1024;
 
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
     private uint _pages;
+    private bool _hasStagedTimers;
 
     /// <summary>What goes with the state.</summary>
-    public PutBack Head { get; } = new()
+    public PutBack Head { get; } = new(HeadOf(contents)) { Token = caller.Runtime.NextId() | 1 };
+
+    private TimeSpan Timeout => caller.Client.Options.RequestTimeout;
+
+    private bool HasAllTimersInHead => Head.Timers.Count == contents.Timers.Count;
+
+    /// <summary>The part of the contents that never travels in pages.</summary>
+    public static PutBack HeadOf(PutBack contents) => new()
     {
-        Token = caller.Runtime.NextId() | 1,
         ReplacesCollections = contents.ReplacesCollections,
         ReplacesTimers = contents.ReplacesTimers,
+        Timers = { contents.ReplacesTimers ? [] : contents.Timers },
+        Awaited = { contents.Awaited },
     };
 
-    /// <summary>Puts into the <see cref="Head"/> what fits. Returns false if the items need <see cref="StageAsync"/>.</summary>
+    /// <summary>Puts into the <see cref="Head"/> what fits. Returns false if the rest needs <see cref="StageAsync"/>.</summary>
     public bool TryFillHead()
     {
-        if (contents.Timers.Count <= PageRows && contents.Timers.Sum(timer => timer.CalculateSize()) <= PageBytes)
+        if (!HasAllTimersInHead && contents.Timers.Count <= PageRows && contents.Timers.Sum(timer => timer.CalculateSize()) <= PageBytes)
         {
             Head.Timers.Add(contents.Timers);
         }
@@ -34,12 +46,19 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         bool fits = contents.Collections.Sum(each => each.Items.Count) <= PageRows
             && contents.Collections.Sum(each => each.CalculateSize()) <= PageBytes;
         Head.Collections.Add(fits ? contents.Collections : []);
-        return fits;
+        return fits && HasAllTimersInHead;
     }
 
     public async Task StageAsync(CancellationToken cancellation)
     {
-        foreach (CollectionEdits collection in contents.Collections)
+        _hasStagedTimers = !HasAllTimersInHead && await ReadMachineVersionAsync(cancellation) >= EntityRequests.KeptStateVersion;
+        foreach (List<TimerRow> timers in PagesOf(_hasStagedTimers ? contents.Timers : []))
+        {
+            Head.IsStaged = true;
+            await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, StagedTimers = { timers } }, cancellation);
+        }
+
+        foreach (CollectionEdits collection in contents.Collections.Skip(Head.Collections.Count))
         {
             foreach (List<Item> items in PagesOf(collection.Items))
             {
@@ -50,16 +69,22 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         }
     }
 
-    /// <summary>Call once the state is committed.</summary>
+    /// <summary>Call once the state is committed. A shard before version 13 gets its timers only now.</summary>
     public async Task FinishAsync(CancellationToken cancellation)
     {
+        if (_hasStagedTimers)
+        {
+            await UntilTimersAreSetAsync(cancellation);
+            return;
+        }
+
         foreach (List<TimerRow> timers in PagesOf(contents.Timers.Skip(Head.Timers.Count)))
         {
             await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, Timers = { timers } }, cancellation);
         }
     }
 
-    /// <summary>Drops the staged items, by beginning a put-back that has none.</summary>
+    /// <summary>Drops the staged items and timers, by beginning a put-back that has none.</summary>
     public Task AbandonAsync(CancellationToken cancellation) =>
         Head.IsStaged ? SendAsync(new PutBackPage { Token = caller.Runtime.NextId() | 1, Number = 1 }, cancellation) : Task.CompletedTask;
 
@@ -86,10 +111,26 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         }
     }
 
+    private async Task<int> ReadMachineVersionAsync(CancellationToken cancellation)
+    {
+        var load = new EntityCall { Key = key, Load = new Hold { RunsOnNodes = true } };
+        return EntityRow.Parser.ParseFrom((await caller.SendAsync(load, Timeout, cancellation)).Result.Span).MachineVersion;
+    }
+
+    private async Task UntilTimersAreSetAsync(CancellationToken cancellation)
+    {
+        // Hardly a name follows this one, so the page is small.
+        var read = new EntityRequest { Key = key, TimersFrom = "\U0010FFFF" };
+        while (TimerPage.Parser.ParseFrom((await caller.AskShardAsync(read, Timeout, cancellation)).Result.Span).IsIncomplete)
+        {
+            await Task.Delay(PollInterval, cancellation);
+        }
+    }
+
     private async Task SendAsync(PutBackPage page, CancellationToken cancellation)
     {
         var command = new EntityRequest { Key = key, PutBackPage = page };
-        Reply<ReadOnlyMemory<byte>> verdict = await caller.AskShardAsync(command, caller.Client.Options.RequestTimeout, cancellation);
+        Reply<ReadOnlyMemory<byte>> verdict = await caller.AskShardAsync(command, Timeout, cancellation);
         if (verdict.Result.Span is not [(byte)Verdict.Done])
         {
             throw new RefusedException(Names.PutBackOvertaken);

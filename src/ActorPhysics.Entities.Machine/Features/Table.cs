@@ -33,7 +33,7 @@ internal sealed record Table(EntityTable Id)
 
     public required Remains AfterErasure { get; init; }
 
-    /// <summary>Whether an export from a backup has the rows' data.</summary>
+    /// <summary>Whether an export from a backup has the rows' data. <see cref="ExportedRequests"/> adds a part of the owed work.</summary>
     public required bool IsExported { get; init; }
 
     /// <summary>Whether putting an entity back replaces the rows' data. Otherwise it stays as it is.</summary>

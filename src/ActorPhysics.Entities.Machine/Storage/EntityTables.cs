@@ -35,6 +35,7 @@ internal sealed class EntityTables
         DroppedCollections = new TimedTable(store, EntityTable.DroppedCollections, origin?.DroppedCollections);
         Erasures = new TimedTable(store, EntityTable.Erasures, origin?.Erasures);
         TimerCancellations = new TimedTable(store, EntityTable.TimerCancellations, origin?.TimerCancellations);
+        ArrivingTimers = new TimedTable(store, EntityTable.ArrivingTimers, origin?.ArrivingTimers);
         Lanes = new Lanes(this);
         Rows = new EntityRows(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
@@ -59,6 +60,8 @@ internal sealed class EntityTables
     public TimedTable Erasures { get; }
 
     public TimedTable TimerCancellations { get; }
+
+    public TimedTable ArrivingTimers { get; }
 
     public Lanes Lanes { get; }
 

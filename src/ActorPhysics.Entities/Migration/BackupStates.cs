@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -9,8 +8,8 @@ namespace ActorPhysics.Entities.Migration;
 
 /// <summary>An entity in a backup.</summary>
 /// <param name="Row">With its key.</param>
-/// <param name="Contents">Its maps, lists and timers.</param>
-/// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way. A put-back does not bring that again.</param>
+/// <param name="Contents">Its maps, lists and timers, and the requests whose answers it waits for.</param>
+/// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way that the contents lack.</param>
 internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer);
 
 /// <summary>Reads stored entities from a backup, without the application's code.</summary>
@@ -60,15 +59,14 @@ internal static class BackupStates
 
     private static BackupEntity ReadEntity(EntityTables tables, EntityRow row)
     {
-        var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key) } };
+        var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key), ArrivingTimers.Read(tables, row.Key) } };
         foreach (CollectionRow stored in row.Collections)
         {
             IEnumerable<Item> items = ItemRows.ReadAll(tables, row.Key, stored);
             contents.Collections.Add(new CollectionEdits { Name = stored.Name, IsList = stored.IsList, Items = { items } });
         }
 
-        bool awaitsAnswer = tables.Queues.Rows.Count > 0 && OwedListing.ReadPendingOf(tables, row.Key)
-            .Any(item => item.Call.AnswerToken != 0 || (item.Queue == OwedQueues.Messages && item.Call.Key == row.Key));
+        bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, contents);
         return new BackupEntity(row, contents, awaitsAnswer);
     }
 

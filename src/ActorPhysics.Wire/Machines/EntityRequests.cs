@@ -135,7 +135,10 @@ internal static class EntityRequests
     /// <summary>Whether a timer from an export can be put back.</summary>
     public static bool IsValidInPutBack(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime, FirstDue: <= MaxTime }
-        and { Message: not null, Cause.Length: EffectIdBytes, DeadLetter.IsEmpty: true, FormerSetAt: 0 };
+        and { Message: not null, Cause.Length: EffectIdBytes, DeadLetter.IsEmpty: true, FormerSetAt: 0, KeepsCause: false };
+
+    public static bool IsValidInPutBack(AwaitedWork work) =>
+        work is { Id.Length: EffectIdBytes, Since: <= MaxTime, Send: { HasCancel: false, Questions.Count: 0 } } && IsValid(work.Send);
 
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
@@ -154,10 +157,10 @@ internal static class EntityRequests
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
                 : 1;
-            version = Math.Max(version, needed);
+            version = Math.Max(version, RepeatedWork.IsIn(outcome) ? KeptStateVersion : needed);
         }
 
-        return version;
+        return command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion : version;
     }
 
     /// <summary>Null if the bytes are no valid call.</summary>
@@ -248,22 +251,25 @@ internal static class EntityRequests
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
 
-    /// <summary>Only the machine writes a timer's cause, and what it knows of dead letters, restores and rewinds.</summary>
+    /// <summary>Only the machine writes what a timer knows of dead letters, restores and rewinds.</summary>
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
-        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0, FormerSetAt: 0 };
+        and { Cause.Length: 0 or EffectIdBytes, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0, FormerSetAt: 0 };
 
-    private static bool IsValid(PutBack back) => back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack);
+    private static bool IsValid(PutBack back) =>
+        back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack);
 
     private static bool IsValid(PutBackPage page) =>
-        page is { Token: not 0, Number: > 0 } && (page.Items is null || IsValid(page.Items)) && page.Timers.All(IsValidInPutBack);
+        page is { Token: not 0, Number: > 0 } && (page.Items is null || IsValid(page.Items))
+        && page.Timers.Concat(page.StagedTimers).All(IsValidInPutBack);
 
     private static bool IsValid(CollectionEdits edits) => edits.Name.Length is > 0 and <= MaxNameBytes
         && edits.Items.All(static item => item.Key is { Length: > 0 and <= MaxNameBytes, Span: not [byte.MaxValue, ..] });
 
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes
-        : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime }
+        : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime, Cause.Length: 0 or EffectIdBytes }
+            and { Subject.Length: <= MaxNameBytes, Firing: null or { Timer.Length: <= MaxNameBytes, Due: <= MaxTime } }
             and not { HasEntity: true, WantsAnswer: true, Name.Length: > 0 }
             && (send.Destination.Length > 0 || IsKey(send.Entity.Span))
             && (send.Questions.Count == 0 || (send is { HasEntity: true, Questions.Count: <= MaxQuestions } && send.Questions.All(IsQuestion)));

@@ -42,6 +42,24 @@ internal static class EffectIds
         return ByteString.CopyFrom([.. cause.Span[..OrdinalAt], .. hash.AsSpan(0, Bytes - OrdinalAt)]);
     }
 
+    /// <param name="label">The target and the type.</param>
+    /// <param name="place">Among the consequences of the cause that have this label.</param>
+    public static ByteString Derive(ByteString cause, string label, int place) => Derive(cause, $"{label}\0{place}");
+
+    public static string LabelOfTimer(string name) => $"timer\0{name}";
+
+    /// <summary>Names the entry at which the id's chain of causes began.</summary>
+    public static string RootOf(ByteString id) => Convert.ToHexString(id.Span[..OrdinalAt]);
+
+    public static ByteString OfAnswer(ByteString request) => Derive(request, "answer");
+
+    /// <summary>What an export says of the entity that an id belongs to.</summary>
+    public static ulong OwnerOf(ReadOnlySpan<byte> entity) => XxHash64.HashToUInt64(entity);
+
+    /// <summary>An exported id as the entity may use it. A copy of another entity gets ids of its own.</summary>
+    public static ByteString Adopt(ByteString id, ulong owner, ReadOnlySpan<byte> entity) =>
+        owner == OwnerOf(entity) ? id : Derive(id, Encoding.UTF8.GetString(entity));
+
     /// <summary>
     /// The id of the timer's present firing. A cause that is handled again sets its timer for a later time, so only a calendar timer's id has the
     /// time itself. A periodic timer's has the time since its first firing.

@@ -8,23 +8,24 @@ namespace ActorPhysics.Entities.Machine;
 /// entry.</param>
 internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong headStartMs = 0)
 {
-    private Dictionary<string, int>? _places;
+    private Dictionary<(ByteString Cause, string Label), int>? _places;
 
     /// <summary>The <see cref="HeadStart"/> of the cause.</summary>
     public ulong HeadStartMs => headStartMs;
 
     /// <summary>Places are counted for each label, so a build that adds a call of another type leaves the keys of the others as they were.</summary>
     /// <param name="label">The target and the type.</param>
-    public ByteString Next(string label)
+    /// <param name="ownCause">Empty unless the item names another cause than that of the outcome.</param>
+    public ByteString Next(string label, ByteString ownCause)
     {
-        if (cause is null)
+        if ((ownCause.IsEmpty ? cause : ownCause) is not { } source)
         {
             return EffectIds.Encode(context.Effects?.NextId?.Invoke(context) ?? default);
         }
 
-        _places ??= new Dictionary<string, int>(StringComparer.Ordinal);
-        int place = _places.GetValueOrDefault(label);
-        _places[label] = place + 1;
-        return EffectIds.Derive(cause, $"{label}\0{place}");
+        _places ??= [];
+        int place = _places.GetValueOrDefault((source, label));
+        _places[(source, label)] = place + 1;
+        return EffectIds.Derive(source, label, place);
     }
 }

@@ -10,6 +10,13 @@ internal static class Sends
 {
     public static string QueueOf(Send send) => send.HasEntity ? OwedQueues.Messages : send.Destination;
 
+    /// <summary>What tells a send from the others of its cause. Those with one label differ only by their order.</summary>
+    public static string LabelOf(Send send)
+    {
+        string label = $"{QueueOf(send)}\0{send.Entity.ToStringUtf8()}\0{send.Message.Name}";
+        return send.Subject.Length == 0 ? label : $"{label}\0about {send.Subject}";
+    }
+
     public static void Add(EntityTables tables, in ApplyContext context, ByteString sender, EntityRow row, Send send, OutcomeIds ids)
     {
         if (send.HasCancel || send.Name.Length > 0)
@@ -22,7 +29,14 @@ internal static class Sends
             return;
         }
 
+        if (send.Firing is { } firing && TimerRows.Find(tables, sender.Span, firing.Timer) is { } timer)
+        {
+            timer.Due = firing.Due;
+            send.Cause = EffectIds.OfFiring(sender.Span, timer);
+        }
+
         OwedItem item = ItemOf(context, sender, send, ids);
+        PutBacksFeature.ExpectAnswer(tables, context, sender.Span, item);
         if (send.Questions.Count > 0)
         {
             Questions.AddAll(tables, context, sender, row, item, send.Questions, ids);
@@ -33,16 +47,19 @@ internal static class Sends
         }
     }
 
-    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) => new()
+    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
+        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), ids.HeadStartMs);
+
+    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs) => new()
     {
-        Id = ids.Next($"{QueueOf(send)}\0{send.Entity.ToStringUtf8()}\0{send.Message.Name}"),
+        Id = id,
         Queue = QueueOf(send),
         Call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message, AnswerToken = send.WantsAnswer ? 1u : 0u },
         Since = context.Time.UnixMilliseconds,
         Name = send.Name,
         Deadline = send.Deadline,
         IsUnordered = send.IsUnordered,
-        HeadStartMs = ids.HeadStartMs,
+        HeadStartMs = headStartMs,
         AfterErasure = send.AfterErasure,
     };
 
@@ -101,7 +118,8 @@ internal static class Sends
     public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer) =>
         tables.Lanes.Add(context, entity, new OwedItem
         {
-            Id = EffectIds.Derive(item.Id, "answer"),
+            Id = EffectIds.OfAnswer(item.Id),
+            ClosedReceipts = item.ClosedAnswerReceipts,
             Queue = OwedQueues.Messages,
             Call = new EntityCall { Key = ByteString.CopyFrom(entity), Message = answer },
             Since = context.Time.UnixMilliseconds,

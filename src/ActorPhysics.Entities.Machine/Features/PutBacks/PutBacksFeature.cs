@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -23,6 +24,23 @@ internal sealed class PutBacksFeature : Feature
             && entity.SequenceEqual(item.Call.Key.Span) && Find(tables, entity) is { } row)
         {
             item.ClosedReceipts = unchecked(row.Count * ReceiptsPerPutBack);
+        }
+    }
+
+    /// <summary>
+    /// A step makes a request again. The answer to its first time may have come since the put-back, when no step waited for it. The receipt of that
+    /// one must not swallow the answer for which the step waits now.
+    /// </summary>
+    public static void ExpectAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request)
+    {
+        if (request.Call is { AnswerToken: not 0, Message.StepTag: not 0 } && context.MachineVersion >= EntityRequests.KeptStateVersion
+            && Find(tables, entity) is { } row)
+        {
+            var answer = new OwedItem { Id = EffectIds.OfAnswer(request.Id), ClosedReceipts = unchecked(row.Count * ReceiptsPerPutBack) };
+            if (Receipts.Find(tables, entity, EffectIds.ReceiptOf(answer).Span) is not null)
+            {
+                request.ClosedAnswerReceipts = answer.ClosedReceipts + (ReceiptsPerPutBack / 2);
+            }
         }
     }
 
@@ -51,6 +69,11 @@ internal sealed class PutBacksFeature : Feature
             ItemRows.Apply(tables, context, entity, row.Staged ??= new EntityRow(), items);
         }
 
+        if (page.StagedTimers.Count > 0)
+        {
+            ArrivingTimers.Stage(tables, context, entity, row.StagedTimers ??= new EntityRow(), page.StagedTimers);
+        }
+
         ExportedTimers.PutBack(tables, entity, page.Timers, context.Time);
         Save(tables, entity, row);
         tables.Save();
@@ -60,6 +83,12 @@ internal sealed class PutBacksFeature : Feature
     public override void OnPutBack(in EntityWrite write, PutBack back)
     {
         PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();
+        if (back is { IsStaged: true, ReplacesTimers: true } && row.StagedTimers is { } timers)
+        {
+            ArrivingTimers.Begin(write, timers);
+            row.StagedTimers = null;
+        }
+
         if (back is { IsStaged: true, ReplacesCollections: true })
         {
             write.Row.Collections.Add(row.Staged?.Collections ?? []);
@@ -72,6 +101,7 @@ internal sealed class PutBacksFeature : Feature
 
         row.Count++;
         Save(write.Tables, write.Entity, row);
+        ExportedRequests.PutBack(write, back.Awaited);
     }
 
     public override void OnDelete(in EntityWrite write)
@@ -88,7 +118,9 @@ internal sealed class PutBacksFeature : Feature
     private static void Begin(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, ulong token)
     {
         ItemRows.DropAll(tables, entity, row.Staged ?? new EntityRow());
+        ItemRows.DropAll(tables, entity, row.StagedTimers ?? new EntityRow());
         row.Staged = null;
+        row.StagedTimers = null;
         row.Token = token;
         row.Pages = 0;
     }

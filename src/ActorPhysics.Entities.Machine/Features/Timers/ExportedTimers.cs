@@ -1,4 +1,3 @@
-using System.IO.Hashing;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
@@ -30,7 +29,7 @@ internal static class ExportedTimers
 
     public static TimerPage ReadPage(EntityTables tables, ByteString entity, string from)
     {
-        var page = new TimerPage();
+        var page = new TimerPage { IsIncomplete = ArrivingTimers.Exist(tables, entity.Span) };
         int bytes = 0;
         foreach (TimerRow timer in Read(tables, entity, from).Take(EntityRequests.MaxPageRows).TakeWhile(_ => bytes < EntityQueries.PageBytes))
         {
@@ -45,11 +44,7 @@ internal static class ExportedTimers
     {
         foreach (TimerRow timer in timers)
         {
-            if (timer.Token != XxHash64.HashToUInt64(entity))
-            {
-                timer.Cause = EffectIds.Derive(timer.Cause, Encoding.UTF8.GetString(entity));
-            }
-
+            timer.Cause = EffectIds.Adopt(timer.Cause, timer.Token, entity);
             timer.HeadStartMs = now.MillisecondsSince(new LogTime(timer.Due));
             TimerRows.Replace(tables, entity, timer, now);
         }
@@ -64,6 +59,6 @@ internal static class ExportedTimers
         Schedule = timer.Schedule,
         FirstDue = timer.FirstDue,
         Cause = EffectIds.CauseOf(entity, timer),
-        Token = XxHash64.HashToUInt64(entity),
+        Token = EffectIds.OwnerOf(entity),
     };
 }

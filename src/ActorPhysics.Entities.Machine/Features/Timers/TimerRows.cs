@@ -11,8 +11,10 @@ internal static class TimerRows
 {
     /// <summary>Null if the firing has taken effect, or its timer was cancelled or set again.</summary>
     public static TimerRow? FindAwaited(EntityTables tables, ReadOnlySpan<byte> entity, Origin firing) =>
-        tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser) is { } timer && timer.Token == firing.TimerToken
-        && !TimerCancellations.IsVoid(tables, entity, timer) ? timer : null;
+        Find(tables, entity, firing.Timer) is { } timer && timer.Token == firing.TimerToken ? timer : null;
+
+    public static TimerRow? Find(EntityTables tables, ReadOnlySpan<byte> entity, string name) =>
+        tables.Find(KeyOf(entity, name), TimerRow.Parser) is { } timer && !TimerCancellations.IsVoid(tables, entity, timer) ? timer : null;
 
     public static bool HasDead(EntityTables tables, ReadOnlySpan<byte> entity) => ReadAll(tables, entity).Exists(timer => timer.IsDead);
 

@@ -14,6 +14,7 @@ internal sealed class TimersFeature : Feature
     [
         Table.WithState(EntityTable.Timers) with { IsCounted = true },
         Table.WithState(EntityTable.DueTimers).ByTime(),
+        Table.WithState(EntityTable.ArrivingTimers).ByTime(),
         Table.BesideState(EntityTable.TimerCancellations, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
     ];
 
@@ -33,6 +34,7 @@ internal sealed class TimersFeature : Feature
 
     public override void OnDelete(in EntityWrite write)
     {
+        ArrivingTimers.DropAll(write.Tables, write.Entity);
         if (write.Context.MachineVersion >= EntityRequests.TimerJobVersion)
         {
             TimerCancellations.Begin(write.Tables, write.Entity, erases: false);
@@ -52,6 +54,11 @@ internal sealed class TimersFeature : Feature
             OnDelete(write);
         }
 
+        foreach (TimerRow timer in back.Timers)
+        {
+            ArrivingTimers.Drop(write, timer.Name);
+        }
+
         ExportedTimers.PutBack(write.Tables, write.Entity, back.Timers, write.Context.Time);
     }
 
@@ -63,11 +70,15 @@ internal sealed class TimersFeature : Feature
             if (ids is not null && timer.Message is not null)
             {
                 ClockRepair.UseLogTime(timer, write.Context.Time);
-                timer.Cause = ids.Next($"timer\0{timer.Name}");
+                timer.Cause = timer.KeepsCause && TimerRows.Find(write.Tables, write.Entity, timer.Name) is { } former
+                    ? EffectIds.CauseOf(write.Entity, former)
+                    : ids.Next(EffectIds.LabelOfTimer(timer.Name), timer.Cause);
+                timer.KeepsCause = false;
                 timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
                 timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, write.Context.Time);
             }
 
+            ArrivingTimers.Drop(write, timer.Name);
             TimerRows.Replace(write.Tables, write.Entity, timer, write.Context.Time);
         }
     }
@@ -98,13 +109,15 @@ internal sealed class TimersFeature : Feature
         }
     }
 
-    public override ulong NextDue(EntityTables tables) => tables.TimerCancellations.IsEmpty ? tables.DueTimers.Earliest : AtOnce;
+    public override ulong NextDue(EntityTables tables) =>
+        tables.TimerCancellations.IsEmpty && tables.ArrivingTimers.IsEmpty ? tables.DueTimers.Earliest : AtOnce;
 
     public override void Step(EntityTables tables, in ApplyContext context)
     {
         if (context.MachineVersion >= EntityRequests.SchedulerVersion)
         {
             TimerCancellations.Step(tables);
+            ArrivingTimers.Step(tables, context);
             TimerFirings.FireDue(tables, context, DuePerStep);
         }
     }

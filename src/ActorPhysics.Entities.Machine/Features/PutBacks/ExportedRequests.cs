@@ -1,0 +1,120 @@
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// The calls and questions whose answers an entity in a backup has yet to handle. A put-back makes them again under their ids, as a restore does,
+/// so their receivers repeat the first answer. See docs/design/repair.md.
+/// </summary>
+internal static class ExportedRequests
+{
+    // They go into the commit of the state.
+    private const int MaxBytes = EntityRequests.MaxValueBytes;
+
+    // It decides replicated state, so it cannot change.
+    private const int MaxExamined = 4 * EntityRequests.MaxPageRows;
+
+    /// <summary>Returns false if the entity also waits for something that the export cannot hold.</summary>
+    public static bool TryReadAll(EntityTables tables, ByteString entity, PutBack contents)
+    {
+        bool hasAll = true;
+        int bytes = 0;
+        IEnumerable<OwedItem> awaited = OwedListing.ReadPendingOf(tables, entity).Where(item => IsAwaited(tables, entity, item));
+        foreach (OwedItem item in awaited.OrderBy(item => item.Number))
+        {
+            if (item is not ({ Call.AnswerToken: not 0, Gather: 0 } or { Call.Message: { Answer: not null } or { Parts.Count: > 0 } }))
+            {
+                hasAll = false;
+                continue;
+            }
+
+            AwaitedWork work = ToExported(entity, item);
+            bytes += work.CalculateSize();
+            if (bytes > MaxBytes || contents.Awaited.Count == EntityRequests.MaxPageRows)
+            {
+                return false;
+            }
+
+            contents.Awaited.Add(work);
+        }
+
+        return hasAll;
+    }
+
+    public static void PutBack(in EntityWrite write, IList<AwaitedWork> awaited)
+    {
+        HashSet<ByteString> coming = awaited.Count == 0 ? [] : ReadComingAnswers(write.Tables, write.Key);
+        foreach (AwaitedWork work in awaited)
+        {
+            OwedItem item = ItemOf(write, work);
+            if (!coming.Add(AnswerIdOf(item)))
+            {
+                continue;
+            }
+
+            if (work.IsCancelled)
+            {
+                item.Number = write.Tables.Tick(write.Context.Time);
+                Sends.Conclude(write.Tables, write.Context, write.Entity, item, Sends.SettlementOf(item, Ending.Cancelled, mayHaveHappened: true));
+            }
+            else
+            {
+                write.Tables.Lanes.Add(write.Context, write.Entity, item);
+            }
+        }
+    }
+
+    private static OwedItem ItemOf(in EntityWrite write, AwaitedWork work)
+    {
+        bool isToItself = work.Send.HasEntity && EffectIds.OwnerOf(work.Send.Entity.Span) == work.Owner;
+        Send send = isToItself ? new Send(work.Send) { Entity = write.Key } : work.Send;
+        ulong headStartMs = Math.Max(1, write.Context.Time.MillisecondsSince(new LogTime(work.Since)));
+        OwedItem item = Sends.ItemOf(write.Context, write.Key, send, EffectIds.Adopt(work.Id, work.Owner, write.Entity), headStartMs);
+
+        // By these times, a receiver that may have forgotten the request says so, and does not carry it out again.
+        if (!isToItself && item.Id == work.Id)
+        {
+            item.Since = work.Since;
+            item.SentAt = work.Since;
+        }
+
+        return item;
+    }
+
+    private static HashSet<ByteString> ReadComingAnswers(EntityTables tables, ByteString entity) =>
+        [.. OwedListing.ReadPendingOf(tables, entity).Take(MaxExamined).Where(item => IsAwaited(tables, entity, item)).Select(AnswerIdOf)];
+
+    private static ByteString AnswerIdOf(OwedItem item) => item.Call.AnswerToken == 0 ? item.Id : EffectIds.OfAnswer(item.Id);
+
+    /// <summary>A message that has been handled stays in its lane until its settlement.</summary>
+    private static bool IsAwaited(EntityTables tables, ByteString entity, OwedItem item)
+    {
+        bool comesBack = item.Call.AnswerToken != 0
+            ? !item.IsAnswered
+            : item.Queue == OwedQueues.Messages && item.Call.Key == entity
+                && Receipts.Find(tables, entity.Span, EffectIds.ReceiptOf(item).Span) is not { Reply.Kind: ReplyKind.Done };
+        return comesBack && ErasedWork.MarkOf(tables, entity.Span, item) == 0;
+    }
+
+    private static AwaitedWork ToExported(ByteString entity, OwedItem item)
+    {
+        Send send = item.Queue == OwedQueues.Messages ? new Send { Entity = item.Call.Key } : new Send { Destination = item.Queue };
+        send.Message = item.Call.Message;
+        send.WantsAnswer = item.Call.AnswerToken != 0;
+        send.Name = item.Name;
+        send.Deadline = item.Deadline;
+        send.IsUnordered = item.IsUnordered;
+        return new AwaitedWork
+        {
+            Id = item.Id,
+            Send = send,
+            Since = item.Since,
+            Owner = EffectIds.OwnerOf(entity.Span),
+            IsCancelled = item.Ending == Ending.Cancelled,
+        };
+    }
+}

@@ -1,0 +1,34 @@
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Wire.Machines;
+
+/// <summary>
+/// The fields by which work keeps its ids when it is done again. They need <see cref="EntityRequests.KeptStateVersion"/>.
+/// </summary>
+internal static class RepeatedWork
+{
+    public static bool IsIn(Outcome outcome) => outcome.PutBack is { Awaited.Count: > 0 }
+        || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.KeepsCause || !timer.Cause.IsEmpty))
+        || (outcome.Sends.Count > 0 && outcome.Sends.Any(IsIn));
+
+    /// <summary>Leaves a handler's work with the ids that an earlier version gives it.</summary>
+    public static void RemoveFrom(Outcome outcome)
+    {
+        foreach (TimerRow timer in outcome.Timers)
+        {
+            timer.Cause = ByteString.Empty;
+            timer.KeepsCause = false;
+        }
+
+        foreach (Send send in outcome.Sends.SelectMany(static send => send.Questions.Append(send)))
+        {
+            send.Cause = ByteString.Empty;
+            send.Firing = null;
+            send.Subject = "";
+        }
+    }
+
+    private static bool IsIn(Send send) =>
+        send is not { Cause.IsEmpty: true, Firing: null, Subject: "" } || (send.Questions.Count > 0 && send.Questions.Any(IsIn));
+}
