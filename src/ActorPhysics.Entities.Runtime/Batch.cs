@@ -149,7 +149,8 @@ internal sealed class Batch(
             }
 
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
-            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause };
+            var source = new WorkSource(machineVersion, call.Origin, Marks.Firing);
+            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source };
             StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =
                 await known.RunAsync(known.IdOf(owner.Key), seen, call.Call.Message, services, now: now).ConfigureAwait(false);
@@ -161,6 +162,11 @@ internal sealed class Batch(
             else if (Marks.Erasure is { } erasure && State.Bytes.IsEmpty)
             {
                 LateMessages.RequireNoReturn(call.Call, erasure, outcome, nowMs);
+            }
+
+            if (call.IsDelivery)
+            {
+                runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
             }
 
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);

@@ -50,8 +50,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         Outcome outcome = Repair.PutBack is null ? new Outcome { Reply = reply, State = after } : PutBackOf(reply, after);
         if (types.Find(call.Key.Span) is { IsProcess: true } type)
         {
-            List<TimerRow> timers = ProcessRepair.TimersFor(type, type.IdOf(call.Key), before.Bytes, after);
-            outcome.Timers.Add(Repair.PutBack is { ReplacesTimers: true } ? [] : timers);
+            outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack);
         }
 
         return (outcome, new StoredState(after, Items: Repair.PutBack is null ? before.Items : null));

@@ -55,7 +55,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         EntityType type = Admit();
         var before = new StoredState(Trial.State, Items: items);
         ValueTask<(Outcome, StoredState)> RunHandlerAsync() =>
-            type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = Flow });
+            type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = Flow, Source = new WorkSource(machineVersion) });
         (Outcome outcome, StoredState after) = await (
             Runtime.Caller.Meter?.MeasureAsync(Key, Trial.Message, Runtime.Caller.Clock, RunHandlerAsync) ?? RunHandlerAsync()).ConfigureAwait(false);
         outcome.FitSendsTo(machineVersion);

@@ -1,11 +1,13 @@
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Jobs;
 
 /// <param name="After">The last id that the job has examined; null once it has examined all.</param>
 /// <param name="Pause">What the rate allots to the batch that began at <paramref name="BeganAt"/>.</param>
-internal sealed record ContinueJob<TMessage>(StartJob<TMessage> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause);
+/// <param name="Start">The <see cref="StoredCause"/> of all its messages. Null in a job of release 0.5.0, where each batch is a cause.</param>
+internal sealed record ContinueJob<TMessage>(StartJob<TMessage> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause, string? Start = null);
 
 /// <summary>
 /// An entity that sends a message to every entity that a query selects, once each and at a set rate. Register it with <c>AddEntity</c>, and send it
@@ -36,7 +38,9 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         }
 
         State.StartedAt = Now;
-        return SendBatchAsync(start, after: "");
+        WorkSource source = Context.Source;
+        string? cause = source.TakesCauses ? StoredCause.Write(source.Id ?? StoredCause.Create(Context), Context.Type.KeyOf(Id)) : null;
+        return SendBatchAsync(start, after: "", cause);
     }
 
     public void Handle(StopJob _)
@@ -75,11 +79,11 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         }
         else
         {
-            await SendBatchAsync(next.Job, next.After).ConfigureAwait(true);
+            await SendBatchAsync(next.Job, next.After, next.Start).ConfigureAwait(true);
         }
     }
 
-    private async Task SendBatchAsync(StartJob<TMessage> job, string after)
+    private async Task SendBatchAsync(StartJob<TMessage> job, string after, string? start)
     {
         EntityClient entities = Context.Entities ?? throw new InvalidOperationException("A job reads other entities, so it needs a node.");
         IdWalk<TState> walk = Receivers(entities, job.Message).WalkById();
@@ -97,13 +101,20 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
                 "A read filter hides entities from this job, which has no request values. Query entities.WithoutReadFilters() in Receivers.");
         }
 
-        batch.Ids.ForEach(id => Context.Send(walk.Type.Class, id, job.Message));
+        // After a restore a receiver may fall into another batch, so its message derives from the start.
+        ByteString cause = start is null ? ByteString.Empty : StoredCause.Read(start, Context.Type.KeyOf(Id));
+        foreach (string id in batch.Ids)
+        {
+            Context.Send(walk.Type.Class, id, job.Message);
+            Context.Outcome.Sends[^1].Cause = cause;
+        }
+
         State.Sent += batch.Ids.Count;
         State.Examined += batch.Examined;
 
         // An entity's messages take their turns in order. So this one comes when the batch has left, and no backlog grows behind slow receivers.
         double seconds = Math.Max((double)batch.Ids.Count / job.PerSecond, (double)batch.Examined / walk.StatesPerSecond);
-        Context.Send(GetType(), Id, new ContinueJob<TMessage>(job, batch.Last, Now, TimeSpan.FromSeconds(seconds)));
+        Context.Send(GetType(), Id, new ContinueJob<TMessage>(job, batch.Last, Now, TimeSpan.FromSeconds(seconds), start));
     }
 
     private void End(JobStatus status)

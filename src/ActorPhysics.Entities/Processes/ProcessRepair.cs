@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -8,9 +9,14 @@ namespace ActorPhysics.Entities.Processes;
 /// <summary>Keeps a process going whose state an operator has set.</summary>
 internal static class ProcessRepair
 {
-    /// <summary>Returns the timers that the new state needs.</summary>
-    /// <exception cref="RefusedException">The process would never move, or would not be in the step that it names.</exception>
-    public static List<TimerRow> TimersFor(EntityType type, string id, ByteString before, ByteString after)
+    private const string Remedy = "Import its line from 'entities export --backup' with all members.";
+
+    /// <summary>Adds the timers that the new state needs. A state that waits is always put back, so that it gets answers a second time.</summary>
+    /// <param name="given">What the line has beside its state; null if nothing.</param>
+    /// <exception cref="RefusedException">
+    /// The process would never move, would repeat a step under new idempotency keys, or would not be in the step that it names.
+    /// </exception>
+    public static PutBack? Complete(EntityType type, string id, ByteString before, ByteString after, PutBack? given)
     {
         var state = (ProcessState)type.Read(id, after);
         ProcessState? former = TryRead(type, id, before);
@@ -23,25 +29,45 @@ internal static class ProcessRepair
                 "Keep step, stepSince, stepCount, hasEnded and _stepWaits as they were stored. Only a handler can move a process to another step.");
         }
 
-        List<TimerRow> timers = [];
+        ByteString key = type.KeyOf(id);
+        ByteString? cause = WaitCause.Of(state, key)?.Id;
+        if (waits is [] || given is { ReplacesTimers: true })
+        {
+            return given;
+        }
+
+        if (!keepsWait && given is null && Array.Exists(waits, wait => wait.Kind == StoredWait.Answer && wait != StoredWait.Unchecked))
+        {
+            throw new RefusedException($"In the step {state.Step} it waits for an answer, which a state alone does not bring. {Remedy}");
+        }
+
+        PutBack back = given?.Clone() ?? new PutBack();
+        bool lacksDelay = !keepsWait && !back.Timers.Any(timer => timer.Name == StepRunner.DelayTimer);
         if (Array.Exists(waits, wait => wait.Kind == StoredWait.Condition))
         {
-            timers.Add(TimerOf(StepRunner.CheckTimer, endsDelay: false, state.StepSince));
+            back.Timers.Add(TimerOf(StepRunner.CheckTimer, endsDelay: false, state.StepSince));
         }
 
-        if (!keepsWait && Array.Find(waits, wait => wait.Kind == StoredWait.Delay) is { } delay)
+        if (lacksDelay && Array.Find(waits, wait => wait.Kind == StoredWait.Delay) is { } delay)
         {
-            var time = TimeSpan.Parse(delay.Subject, CultureInfo.InvariantCulture);
-            timers.Add(TimerOf(StepRunner.DelayTimer, endsDelay: true, state.StepSince + time));
+            DateTimeOffset? due = state.StepSince + TimeSpan.Parse(delay.Subject, CultureInfo.InvariantCulture);
+            if (cause is null && former?.StepCount > state.StepCount && former.StepSince >= due)
+            {
+                throw new RefusedException($"Its state is from release 0.5.0, and would run {delay.Then} again under new idempotency keys. {Remedy}");
+            }
+
+            back.Timers.Add(TimerOf(StepRunner.DelayTimer, endsDelay: true, due));
         }
 
-        return timers;
+        return back;
 
         TimerRow TimerOf(string name, bool endsDelay, DateTimeOffset? due) => new()
         {
             Name = name,
             Message = type.HandlerNamed(StepDue.MessageName).Encode(new StepDue(endsDelay)),
             Due = (ulong)Math.Max(1, due?.ToUnixTimeMilliseconds() ?? 0),
+            Cause = EffectIds.Derive(cause ?? EffectIds.OfClock(1, $"{type.Name}/{id}\0{state.StepSince:O}\0{state.StepCount}"), name),
+            Token = EffectIds.OwnerOf(key.Span),
         };
     }
 

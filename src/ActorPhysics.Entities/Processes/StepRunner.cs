@@ -22,6 +22,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     // A handler may replace the state with an object that does not know the step.
     private readonly ProcessState _position = (ProcessState)context.State;
     private StoredWait[] _waits = StoredWait.AllOf((ProcessState)context.State);
+    private readonly StepCauses _causes = new(context);
     private Entity? _entity;
     private bool _isInStep;
     private bool _hasFailedStep;
@@ -53,6 +54,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             throw new RefusedException($"No step waits for this answer any more. Add Handle({TypeShape.NameOf(handler.Message)}) for late answers.");
         }
 
+        _causes.Finish();
         return reply;
     }
 
@@ -88,6 +90,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
                 : new EntityException(EntityFailure.UnknownRequest, $"The answer waits for the step {earlier.Then}, whose condition held first.");
         }
 
+        _causes.OnEnded(wait);
         if (type.FindStep(wait.Then, message.Name) is { } step)
         {
             RunSteps(step, step.Answer == handler ? request : step.Answer!.Decode(message));
@@ -154,6 +157,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     /// <summary>If this build lacks the next step, an ended delay before that step replaces all waits.</summary>
     private void GoOnAfter(StoredWait first)
     {
+        _causes.OnEnded(first);
         if (type.FindStep(first.Then) is { } next)
         {
             RunSteps(next, answer: null);
@@ -197,6 +201,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             Step result = Invoke(step, answer);
             while ((result.Next ?? result.Waits.OfType<ConditionWait>().FirstOrDefault(wait => Holds(wait.Condition))?.Then) is { } next)
             {
+                _causes.OnPassed(result, next);
                 via.Add(step.Name);
                 step = via.Count < MaxStepsInRow ? next : throw new InvalidOperationException(
                     $"The process has run {MaxStepsInRow} steps without waiting. The last were {string.Join(", ", via[^4..])}.");
@@ -204,6 +209,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             }
 
             Enter(new StepEntered(step.Name, [.. via]), result);
+            _causes.OnEntered();
         }
         catch (Exception fault)
         {
@@ -278,7 +284,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     {
         ReadOnlySpan<long> visit = [_position.StepCount, place, context.Now.UtcTicks];
         long seed = (long)XxHash64.HashToUInt64(MemoryMarshal.AsBytes(visit));
-        request.Send.Message.StepTag = XxHash64.HashToUInt64(request.Send.Message.Json.Span, seed) | 1;
+        request.Send.Message.StepTag = _causes.TagOf(request.Send, place) ?? (XxHash64.HashToUInt64(request.Send.Message.Json.Span, seed) | 1);
         context.Add(request);
         return request.Send.Message.StepTag;
     }

@@ -22,7 +22,10 @@ internal sealed record StoredWait(string Kind, string Subject, string Then)
     public static string Join(IEnumerable<StoredWait> waits) => string.Join(Separator, waits);
 
     /// <exception cref="EntityException">The text was changed by hand.</exception>
-    public static StoredWait[] AllOf(ProcessState state) =>
+    public static StoredWait[] AllOf(ProcessState state) => Array.FindAll(WithCauseOf(state), static wait => !WaitCause.IsOne(wait));
+
+    /// <inheritdoc cref="AllOf"/>
+    public static StoredWait[] WithCauseOf(ProcessState state) =>
         Array.ConvertAll(state.GetWaits().Split(Separator, StringSplitOptions.RemoveEmptyEntries), Parse);
 
     public override string ToString() => $"{Kind} {Subject} then {Then}";

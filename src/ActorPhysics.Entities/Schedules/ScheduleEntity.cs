@@ -61,6 +61,9 @@ internal sealed partial class ScheduleEntity : Entity<ScheduleState>
         TimeZoneInfo zone = TimeZoneInfo.FindSystemTimeZoneById(State.TimeZone);
         (string id, object message) = declared.Create(TimeZoneInfo.ConvertTime(State.DoneThrough, zone));
         Context.Send(declared.Receiver, id, message);
+
+        // Whichever timer sends it, and however late, the message has the id of its scheduled time.
+        Context.Outcome.Sends[^1].Firing = new CalendarFiring { Timer = NextTimer, Due = (ulong)State.DoneThrough.ToUnixTimeMilliseconds() };
         ContinueIfOwing();
     }
 
@@ -90,6 +93,7 @@ internal sealed partial class ScheduleEntity : Entity<ScheduleState>
         State.TimeZone = times.TimeZone;
         State.DoneThrough = since > State.DoneThrough ? since : State.DoneThrough;
         SetCronTimer(NextTimer, State.Cron, State.TimeZone, new ScheduleDue());
+        Context.Outcome.Timers[^1].KeepsCause = true;
         ContinueIfOwing();
     }
 

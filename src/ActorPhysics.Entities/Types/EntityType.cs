@@ -286,6 +286,7 @@ internal sealed class EntityType
             Entities = services.Entities,
             Logger = services.Flows.Logger,
             Cause = message.Context,
+            Source = services.Source,
             Items = stored.Items ?? EntityItems.None,
         };
         context.Process = _process is null ? null : new StepRunner(_process, context, message);

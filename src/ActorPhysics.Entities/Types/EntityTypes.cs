@@ -24,6 +24,8 @@ internal sealed class EntityTypes
 
     public CronWarnings CronWarnings { get; } = new();
 
+    public SubjectWarnings SubjectWarnings { get; } = new();
+
     /// <summary>In a unit test, the receivers of messages need no registration.</summary>
     public bool AddsOnDemand { get; init; }
 

@@ -56,6 +56,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     /// <summary>Of the message that is handled.</summary>
     public MessageContext? Cause { get; init; }
 
+    public WorkSource Source { get; init; }
+
     /// <inheritdoc cref="HandlerServices.Entities"/>
     public EntityClient? Entities { get; init; }
 
@@ -215,6 +217,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Name = options?.Name is null ? "" : Names.Require(options.Name, "call's name"),
             Deadline = options?.Deadline is { } deadline ? Math.Max(1, RoundedUp(deadline - DateTimeOffset.UnixEpoch)) : 0,
             IsUnordered = options?.IsUnordered ?? false,
+            Subject = SubjectOf(request),
         };
         object? copy = Copies is null ? null : ServiceRequests.Read(request.GetType(), message.Json.Memory);
         return new PreparedSend(call, Entity: null, destination, copy);
@@ -246,7 +249,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     private PreparedSend Prepare(Type entity, string to, object message)
     {
         EntityType target = type.Types.Require(entity);
-        var send = new Send { Entity = target.KeyOf(to), Message = Encode(target, message) };
+        var send = new Send { Entity = target.KeyOf(to), Message = Encode(target, message), Subject = SubjectOf(message) };
         return new PreparedSend(send, entity, to, Copies is null ? null : target.HandlerOf(message).Decode(send.Message));
     }
 
@@ -265,6 +268,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
         type.RequireMethod(answer);
     }
+
+    private static string SubjectOf(object message) => message is IHasSubject about ? Names.Require(about.Subject, "subject") : "";
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
 }

@@ -29,6 +29,8 @@ internal sealed record HandlerServices(IServiceProvider? Application, TimeProvid
 
     public HandlerCause Cause { get; init; }
 
+    public WorkSource Source { get; init; }
+
     public bool HasFilters { get; } = Application?.GetService<IServiceProviderIsService>()?.IsService(typeof(IEntityFilter)) == true;
 
     public object? GetService(Type serviceType) => serviceType == typeof(TimeProvider) ? Time : Application?.GetService(serviceType);

@@ -51,12 +51,17 @@ internal static class Outcomes
         }
     }
 
-    /// <summary>A shard without tombstones takes no marks of erased work.</summary>
+    /// <summary>A shard without tombstones takes no marks of erased work, and one before version 13 takes no causes.</summary>
     public static void FitSendsTo(this Outcome outcome, int machineVersion)
     {
         for (int i = 0; i < outcome.Sends.Count && machineVersion < EntityRequests.TombstoneVersion; i++)
         {
             outcome.Sends[i].AfterErasure = 0;
+        }
+
+        if (machineVersion < EntityRequests.KeptStateVersion && RepeatedWork.IsIn(outcome))
+        {
+            RepeatedWork.RemoveFrom(outcome);
         }
     }
 

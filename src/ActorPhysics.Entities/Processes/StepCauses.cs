@@ -1,0 +1,137 @@
+using System.IO.Hashing;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Processes;
+
+/// <summary>
+/// Derives the ids of a step's work from the wait that has ended, and not from the timer or message that has carried the news. It serves one run of
+/// a handler. See docs/design/processes.md.
+/// </summary>
+internal sealed class StepCauses
+{
+    private readonly HandlerContext _context;
+    private readonly ByteString _entity;
+    private readonly StoredWait[] _waits;
+    private readonly WaitCause? _stored;
+    private readonly long _stepCount;
+
+    // Causes are null for a client's request, and in a shard that takes none.
+    private readonly ByteString? _handled;
+    private ByteString? _cause;
+    private ByteString? _causeOfLastStep;
+    private bool _hasEnded;
+
+    // How many sends and timers of the outcome have their cause.
+    private int _sends;
+    private int _timers;
+
+    public StepCauses(HandlerContext context)
+    {
+        _context = context;
+        _entity = context.Type.KeyOf(context.Id);
+        _waits = StoredWait.AllOf(State);
+        _stored = WaitCause.Of(State, _entity);
+        _stepCount = State.StepCount;
+        _handled = context.Source.TakesCauses ? context.Source.Id : null;
+        _cause = _handled;
+    }
+
+    private ProcessState State => (ProcessState)_context.State;
+
+    private bool HasMoved => State.StepCount != _stepCount;
+
+    private bool IsLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
+
+    /// <summary>Call before the stored wait's step runs, or is put off.</summary>
+    public void OnEnded(StoredWait wait)
+    {
+        _hasEnded = _context.Source.TakesCauses && !HasMoved;
+        if (!_hasEnded || _stored is null)
+        {
+            return;
+        }
+
+        if (_stored.HasEnded || wait.Kind == StoredWait.Delay)
+        {
+            SwitchTo(_stored.Id);
+        }
+        else if (wait.Kind == StoredWait.Condition)
+        {
+            OnMet(_stored.Id, wait.Then, Array.Find(_waits, static other => other.Kind == StoredWait.Delay)?.Then);
+        }
+    }
+
+    /// <summary>A condition that holds at once may hold only later when the work is done again, so both give the same cause.</summary>
+    public void OnPassed(Step step, StepMethod next)
+    {
+        if (step.Next is null && _cause is not null)
+        {
+            OnMet(WaitAfter(_cause), next.Name, step.Waits.OfType<DelayWait>().MinBy(static wait => wait.Delay)?.Then.Name);
+        }
+    }
+
+    /// <summary>The process has come to wait or has ended, and a handler may go on.</summary>
+    public void OnEntered()
+    {
+        _causeOfLastStep = _cause;
+        SwitchTo(_handled);
+    }
+
+    /// <summary>A request that is made again has its first tag, so the answer to either time ends the wait. Null for new work of a client.</summary>
+    public ulong? TagOf(Send request, int place) =>
+        _cause is null ? null : XxHash64.HashToUInt64(EffectIds.Derive(_cause, $"{Sends.LabelOf(request)}\0{State.StepCount}", place).Span) | 1;
+
+    /// <summary>Stores the cause of the present wait. Call after the last change of the waits.</summary>
+    public void Finish()
+    {
+        if (!_context.Source.TakesCauses || _context.Outcome.Deleted || State.GetWaits().Length == 0)
+        {
+            return;
+        }
+
+        WaitCause? wait = (HasMoved ? _causeOfLastStep : _cause) switch
+        {
+            _ when !HasMoved && !_hasEnded => _stored,
+            null => new WaitCause(StoredCause.Create(_context), HasEnded: !HasMoved, IsLegacy: false),
+            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, IsLegacy),
+        };
+        wait?.StoreIn(State, _entity);
+    }
+
+    /// <summary>A wait has the id of its delay's firing, from which release 0.5.0 derives the next step too.</summary>
+    private ByteString WaitAfter(ByteString cause) =>
+        EffectIds.OfFiring(_entity.Span, new TimerRow { Cause = EffectIds.Derive(cause, EffectIds.LabelOfTimer(StepRunner.DelayTimer), place: 0) });
+
+    /// <summary>A step that the delay leads to is due in any case. Any other is work of the request from which the message descends.</summary>
+    private void OnMet(ByteString wait, string step, string? stepOfDelay)
+    {
+        if (_handled is not null && !IsLegacy)
+        {
+            SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause!)}"));
+        }
+    }
+
+    private void SwitchTo(ByteString? next)
+    {
+        Outcome outcome = _context.Outcome;
+        if (_cause is not null && _cause != _handled)
+        {
+            foreach (Send send in outcome.Sends.Skip(_sends).SelectMany(static send => send.Questions.Append(send)))
+            {
+                send.Cause = _cause;
+            }
+
+            foreach (TimerRow timer in outcome.Timers.Skip(_timers))
+            {
+                timer.Cause = _cause;
+            }
+        }
+
+        _sends = outcome.Sends.Count;
+        _timers = outcome.Timers.Count;
+        _cause = next;
+    }
+}

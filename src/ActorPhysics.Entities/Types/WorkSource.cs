@@ -1,0 +1,24 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>What a handler was given, as the cause of the ids of its work. <c>default</c> is that of a unit test, whose work has no ids.</summary>
+/// <param name="MachineVersion">Of the entity's shard.</param>
+/// <param name="Origin">Null in a transaction.</param>
+/// <param name="Firing">The id of the firing, if the origin is a timer.</param>
+internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = null, ByteString? Firing = null)
+{
+    /// <summary>Whether work can name a cause of its own. A new shard takes its first calls at version 1, a moment before that is raised.</summary>
+    public bool TakesCauses => MachineVersion is 1 or >= EntityRequests.KeptStateVersion;
+
+    /// <summary>The effect id of the timer's firing or the message; null for a client's request.</summary>
+    public ByteString? Id => Origin switch
+    {
+        { TimerToken: not 0 } => Firing,
+        { Caller: 0 } => EffectIds.OfReceipt(Origin.Receipt),
+        _ => null,
+    };
+}

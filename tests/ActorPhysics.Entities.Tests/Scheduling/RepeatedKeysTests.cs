@@ -1,0 +1,265 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Schedules;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>Real handlers on a shard and on its backup, where the same work comes about in another way.</summary>
+public sealed class RepeatedKeysTests
+{
+    private const ulong HourMs = 3_600_000;
+    private const string Hourly = "0 * * * *";
+
+    private readonly TestShard _shard = new(EntityRequests.KeptStateVersion);
+    private EntityTypes _build = BuildOf(typeof(Loan));
+
+    [Theory]
+    [InlineData(true, Hourly, 3)]
+    [InlineData(false, Hourly, 1)]
+    [InlineData(true, "0 0-23 * * *", 3)]
+    public async Task A_scheduled_time_has_one_key_however_late_it_is_sent(bool catchesUp, string cron, int repeated)
+    {
+        await DeclareAsync(_shard, Hourly);
+        TestShard restored = _shard.Restore(incarnation: 8);
+        await DeclareAsync(_shard, cron);
+        await DeclareAsync(restored, cron);
+
+        await RunAsync(_shard, HourMs, HourMs, HourMs);
+        await RunAsync(restored, 3 * HourMs);
+
+        Assert.Equal(3, ChargesOf(_shard).Values.Distinct().Count());
+        Assert.Equal(ChargesOf(_shard).TakeLast(repeated), ChargesOf(restored));
+
+        async Task DeclareAsync(TestShard shard, string times)
+        {
+            _build = BuildOf(typeof(Loan));
+            var schedule = new Schedule { Cron = times, TimeZone = "UTC" };
+            _build.AddSchedule("fee", new DeclaredSchedule(schedule, typeof(Loan), time => ("a", new Pay($"{time:HH}")), catchesUp));
+            EntityType type = _build.Require(typeof(ScheduleEntity));
+            var declare = new DeclareSchedule(times, "UTC", DateTimeOffset.MaxValue);
+            await HandleAsync(shard, new EntityCall { Key = type.KeyOf("fee"), Message = type.HandlerOf(declare).Encode(declare) }, new Origin());
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_step_has_one_key_whether_its_condition_or_its_delay_leads_to_it(bool holdsAtOnce)
+    {
+        Send(_shard, new Open(HasDelay: true));
+        TestShard restored = _shard.Restore(incarnation: 8);
+
+        await SignAsync(_shard, holdsAtOnce);
+        await RunAsync(restored, 0, HourMs);
+
+        Assert.Equal(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(restored)));
+    }
+
+    [Fact]
+    public async Task A_step_has_one_key_whichever_message_of_a_request_comes_last()
+    {
+        var twin = new TestShard(EntityRequests.KeptStateVersion);
+        Send(_shard, new Open(HasDelay: false), new Sign(), new Confirm());
+        Send(twin, new Open(HasDelay: false), new Confirm(), new Note(), new Sign());
+
+        await RunAsync(_shard, 0);
+        await RunAsync(twin, 0);
+
+        Assert.Equal(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(twin)));
+    }
+
+    [Fact]
+    public async Task A_request_after_a_restore_that_meets_a_condition_is_new_work()
+    {
+        Send(_shard, new Open(HasDelay: false));
+        await RunAsync(_shard, 0);
+        TestShard restored = _shard.Restore(incarnation: 8);
+        restored.Wait(1);
+
+        await SignAsync(_shard);
+        await SignAsync(restored);
+
+        Assert.NotEqual(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(restored)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_step_that_a_build_has_lacked_keeps_its_key(bool hasDelay)
+    {
+        Send(_shard, new Open(hasDelay));
+        await RunAsync(_shard, 0);
+        Send(_shard, new Sign(), new Confirm());
+        TestShard restored = _shard.Restore(incarnation: 8);
+        await RunAsync(_shard, 0);
+
+        _build = BuildOf(typeof(EarlierLoan));
+        restored.Paused = PausedQueues.All;
+        await DeliverAsync(restored, Assert.Single(restored.Plan()));
+        await DeliverAsync(restored, Assert.Single(restored.Plan()));
+        _build = BuildOf(typeof(Loan));
+        await RunAsync(restored, 1);
+
+        Assert.Equal(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(restored)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_process_of_the_earlier_version_keeps_its_keys_in_its_later_waits_too(bool isSigned)
+    {
+        var earlier = new TestShard(EntityRequests.ProcessVersion);
+        Send(earlier, new Open(HasDelay: true));
+        await RunAsync(earlier, 0);
+        Send(earlier, isSigned ? [new Open(HasDelay: true), new Sign(), new Confirm()] : [new Open(HasDelay: true)]);
+        TestShard restored = earlier.Restore(incarnation: 8);
+        restored.Raise(EntityRequests.KeptStateVersion);
+
+        await RunAsync(earlier, 0, HourMs);
+        await RunAsync(restored, 0, HourMs);
+
+        Assert.Equal(Assert.Single(ChargesOf(earlier)), Assert.Single(ChargesOf(restored)));
+    }
+
+    [Fact]
+    public async Task Calls_with_subjects_keep_their_keys_in_another_set_and_order()
+    {
+        var twin = new TestShard(EntityRequests.KeptStateVersion);
+        Send(_shard, new PayAll("abc"));
+        Send(twin, new PayAll("dcb"));
+
+        await RunAsync(_shard, 0);
+        await RunAsync(twin, 0);
+
+        KeyValuePair<string, ByteString>[] books = [.. ChargesOf(_shard).Union(ChargesOf(twin))];
+        Assert.Equal((4, 4), (books.Length, books.DistinctBy(each => each.Value).Count()));
+    }
+
+    private static EntityTypes BuildOf(Type loan)
+    {
+        var types = new EntityTypes();
+        types.Add(loan, "loan");
+        return types;
+    }
+
+    private static Dictionary<string, ByteString> ChargesOf(TestShard shard) => OwedListing
+        .ReadPendingOf(shard.Machine.Tables, ByteString.CopyFromUtf8("loan/a"))
+        .ToDictionary(item => item.Call.Message.Json.ToStringUtf8(), item => item.Id, StringComparer.Ordinal);
+
+    private Message Encode(object message) => _build.Require("loan").HandlerOf(message).Encode(message);
+
+    private void Send(TestShard shard, params object[] messages) =>
+        shard.Commit("bank/a", TestShard.Sending(messages.Select(each => new Send(TestShard.Message("loan/a")) { Message = Encode(each) })));
+
+    private async Task SignAsync(TestShard shard, bool beforePendingWork = false)
+    {
+        object[] messages = [new Sign(), new Confirm()];
+        foreach (object message in beforePendingWork ? messages : [])
+        {
+            await HandleAsync(shard, new EntityCall { Key = ByteString.CopyFromUtf8("loan/a"), Message = Encode(message) }, new Origin());
+        }
+
+        Send(shard, messages);
+        await RunAsync(shard, 0);
+    }
+
+    /// <summary>Handles all timers and messages after each pause. The calls stay pending.</summary>
+    private async Task RunAsync(TestShard shard, params ulong[] pausesMs)
+    {
+        shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
+        foreach (ulong pause in pausesMs)
+        {
+            for (shard.Wait(pause); shard.Plan() is [_, ..] attempts; shard.Wait(0))
+            {
+                foreach (Attempt attempt in attempts)
+                {
+                    await DeliverAsync(shard, attempt);
+                }
+            }
+        }
+    }
+
+    private async Task DeliverAsync(TestShard shard, Attempt attempt)
+    {
+        await HandleAsync(shard, attempt.Item.Call, shard.OriginOf(attempt), attempt.Item.Id);
+        shard.End(attempt, AttemptResult.Done());
+    }
+
+    private async Task HandleAsync(TestShard shard, EntityCall call, Origin origin, ByteString? id = null)
+    {
+        EntityType type = _build.Find(call.Key.Span)!;
+        EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
+        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = new(shard.State.MachineVersion, origin, id) };
+        var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
+        (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services, now: now);
+        outcome.Origin = origin;
+        outcome.NextDue = call.Schedule is null ? 0 : Calendar.FindNext(call.Schedule, shard.Now);
+        outcome.FitTo(shard.State.MachineVersion, row.State);
+        var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
+        Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
+    }
+
+    internal sealed record Open(bool HasDelay);
+
+    internal sealed record Sign;
+
+    internal sealed record Confirm;
+
+    internal sealed record Note;
+
+    internal sealed record Pay(string What);
+
+    internal sealed record PayAll(string Invoices);
+
+    internal sealed record PayInvoice(string Invoice) : IHasSubject
+    {
+        string IHasSubject.Subject => Invoice;
+    }
+
+    internal sealed class LoanState : ProcessState
+    {
+        public bool IsSigned { get; set; }
+
+        public bool IsConfirmed { get; set; }
+
+        public int Notes { get; set; }
+    }
+
+    internal class EarlierLoan : Process<LoanState>
+    {
+        public void Handle(Sign _) => State.IsSigned = true;
+
+        public void Handle(Confirm _) => State.IsConfirmed = true;
+
+        public void Handle(Note _) => State.Notes++;
+
+        protected bool IsAgreed() => State.IsSigned && State.IsConfirmed;
+
+        protected Step Closed() => End();
+    }
+
+    internal sealed class Loan : EarlierLoan
+    {
+        public void Handle(Open open) => MoveTo(open.HasDelay ? WaitAnHour : Wait);
+
+        public void Handle(Pay pay) => Call("cards", pay);
+
+        public void Handle(PayAll all) => all.Invoices.ToList().ForEach(invoice => Call("cards", new PayInvoice($"{invoice}")));
+
+        private Step Wait() => When(IsAgreed, then: Charge);
+
+        private Step WaitAnHour() => When(IsAgreed, then: Charge).Or(After(TimeSpan.FromHours(1), then: Charge));
+
+        private Step Charge()
+        {
+            Call("cards", new Pay("rate"));
+            return GoTo(Closed);
+        }
+    }
+}
