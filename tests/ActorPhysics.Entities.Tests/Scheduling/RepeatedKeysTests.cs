@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Runtime;
@@ -141,6 +142,16 @@ public sealed class RepeatedKeysTests
         Assert.Equal((4, 4), (books.Length, books.DistinctBy(each => each.Value).Count()));
     }
 
+    [Fact]
+    public void The_earlier_release_can_go_on_with_a_job_that_has_no_stored_start()
+    {
+        var next = new ContinueJob<Pay>(new StartJob<Pay>(new Pay("fee")), "a", DateTimeOffset.UnixEpoch, TimeSpan.Zero);
+
+        object read = new Handler(typeof(EarlierContinueJob)).Decode(new Handler(next.GetType()).Encode(next));
+
+        Assert.Equal(new EarlierContinueJob(next.Job, next.After, next.BeganAt, next.Pause), read);
+    }
+
     private static EntityTypes BuildOf(Type loan)
     {
         var types = new EntityTypes();
@@ -204,6 +215,8 @@ public sealed class RepeatedKeysTests
         var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
         Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
     }
+
+    internal sealed record EarlierContinueJob(StartJob<Pay> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause);
 
     internal sealed record Open(bool HasDelay);
 
