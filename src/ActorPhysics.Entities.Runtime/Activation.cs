@@ -243,6 +243,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                 shard.Ask(new EntityRequest { Key = key, Load = true }, OnLoaded);
                 return;
             }
+            else if (replica.Progress.Applied.LeaderEpoch != replica.Epoch && Runtime.Types.Find(key.Span) is { IsProcess: true })
+            {
+                // The arrival of an answer changes no version, so the commit would not show that a new leader has yet to apply one.
+                shard.Ask(new EntityRequest { Key = key, Load = true }, OnCaughtUp);
+                return;
+            }
             else if (TryStartBatch(replica))
             {
                 return;
@@ -252,12 +258,22 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         shard.Passivate(this);
     }
 
+    private void OnCaughtUp(PeerAnswer answer)
+    {
+        if (!answer.IsDone)
+        {
+            EndFirst(1, answer);
+        }
+
+        Continue();
+    }
+
     private void OnLoaded(PeerAnswer answer)
     {
         Hold hold = _calls[0].Call.Load;
 
         // Two encoded messages in a row read as one with the fields of both.
-        var version = new EntityRow { MachineVersion = shard.Leader?.Engine.State.MachineVersion ?? 0 };
+        var version = new EntityRow { MachineVersion = shard.Leader?.Engine.State.MachineVersion ?? 0, WaitEnds = shard.WaitEndsOf(key) };
         EndFirst(1, answer.IsDone ? answer with { Result = (byte[])[.. answer.Result.Span, .. version.ToByteArray()] } : answer);
         if (answer.IsDone && hold.DurationMs > 0)
         {
@@ -307,9 +323,11 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         if (batch.Count > 0)
         {
-            _running = new Batch(Runtime, this, Runtime.Types.Find(key.Span), row.Version, state, batch, replica.Engine.State.MachineVersion)
+            EntityType? type = Runtime.Types.Find(key.Span);
+            _running = new Batch(Runtime, this, type, row.Version, state, batch, replica.Engine.State.MachineVersion)
             {
                 Marks = marks,
+                WaitEnds = type is { IsProcess: true } ? shard.ReadWaitEnds(key) : null,
             };
             _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
             Runtime.RunHandlers(_running.Start);

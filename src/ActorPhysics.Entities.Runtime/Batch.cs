@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
@@ -53,6 +54,9 @@ internal sealed class Batch(
     public string? ClaimFailure { get; private set; }
 
     public EntityMarks Marks { get; init; }
+
+    /// <inheritdoc cref="HandlerServices.WaitEnds"/>
+    public WaitEnds? WaitEnds { get; init; }
 
     public void Start()
     {
@@ -149,7 +153,7 @@ internal sealed class Batch(
             }
 
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
-            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause };
+            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, WaitEnds = WaitEnds };
             StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =
                 await known.RunAsync(known.IdOf(owner.Key), seen, call.Call.Message, services, now: now).ConfigureAwait(false);
@@ -168,6 +172,11 @@ internal sealed class Batch(
             outcome.FitTo(MachineVersion, State.Bytes);
             State = after;
             return (outcome, null);
+        }
+        catch (EarlierWaitException wait)
+        {
+            // The answer is postponed, and has not failed.
+            return (new Outcome { Reply = new CallReply { Kind = ReplyKind.NoRoom, Reason = wait.Message } }, null);
         }
         catch (Exception fault)
         {

@@ -70,7 +70,7 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
 
         if (call.Trial is not null)
         {
-            new TrialRun(this, pending, replica.Engine.State.MachineVersion).Start();
+            new TrialRun(this, pending, replica.Engine.State.MachineVersion, WaitEndsOf(call.Key)).Start();
             return null;
         }
 
@@ -113,6 +113,11 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
             answer(result);
         });
     }
+
+    /// <summary>Null unless the entity is a process.</summary>
+    public WaitEnds? WaitEndsOf(ByteString key) => runtime.Types.Find(key.Span) is { IsProcess: true } ? ReadWaitEnds(key) : null;
+
+    public WaitEnds? ReadWaitEnds(ByteString process) => Read(tables => StepsFeature.Read(tables, process));
 
     /// <summary>Reads the replica's store. Null unless it leads and the store works.</summary>
     public T? Read<T>(Func<EntityTables, T?> read)

@@ -12,7 +12,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Runs one handler for the transaction of a client that has no entity code, on the state that the client has sent.</summary>
-internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineVersion)
+internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineVersion, WaitEnds? ends)
     : UnqueuedRun<PeerAnswer>(shard, call, call.Call.Trial.Message)
 {
     protected override PeerAnswer TimedOut => FailureOf(HandlerRun.TimedOut());
@@ -55,7 +55,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         EntityType type = Admit();
         var before = new StoredState(Trial.State, Items: items);
         ValueTask<(Outcome, StoredState)> RunHandlerAsync() =>
-            type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = Flow });
+            type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = Flow, WaitEnds = ends });
         (Outcome outcome, StoredState after) = await (
             Runtime.Caller.Meter?.MeasureAsync(Key, Trial.Message, Runtime.Caller.Clock, RunHandlerAsync) ?? RunHandlerAsync()).ConfigureAwait(false);
         outcome.FitSendsTo(machineVersion);

@@ -8,6 +8,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Entities.Watches;
@@ -140,7 +141,11 @@ public sealed class EntityStates<TState>
         {
             try
             {
-                await foreach (EntityChange<TState> change in WatchAsync(id, after: null, cancellation).ConfigureAwait(false))
+                var watch = new EntityWatch(_entities, _type.KeyOf(id), prefix: null, token: null, NewGate())
+                {
+                    OnAbsent = failsOnDeletion ? () => DeletedProcess.ThrowIfGoneAsync(_entities, _type.KeyOf(id), cancellation) : null,
+                };
+                await foreach (EntityChange<TState> change in FollowAsync(watch, cancellation).ConfigureAwait(false))
                 {
                     if (change.State is { } state && condition(state))
                     {
@@ -149,7 +154,7 @@ public sealed class EntityStates<TState>
 
                     if (change.State is null && failsOnDeletion)
                     {
-                        throw new RefusedException($"'{_type.Name}/{id}' was deleted, so it has no final state.");
+                        throw DeletedProcess.Refusal(_type.KeyOf(id));
                     }
                 }
             }

@@ -27,6 +27,9 @@ public sealed class EntityTester<TEntity, TState>
 
     // The requests of steps that have had no answer, oldest first.
     private readonly List<Message> _unanswered = [];
+
+    // The answers to those that were given and have not been handled.
+    private readonly List<StepAnswer> _arrived = [];
     private readonly TesterItems _items = new();
     private readonly HandlerServices _services;
     private readonly string _id;
@@ -94,6 +97,7 @@ public sealed class EntityTester<TEntity, TState>
     {
         Message message = MessageOf(_type.HandlerOf(answer).Name, answer);
         message.StepTag = _unanswered.Find(IsAnswered)?.StepTag ?? 0;
+        _arrived.Add(new StepAnswer { Tag = message.StepTag, Time = (ulong)Now.ToUnixTimeMilliseconds() });
         return RunAsync(message, fired: null, HandlerCause.Message);
 
         bool IsAnswered(Message request) => (request.Name == message.Name || Questions.AnswerName(request.Name) == message.Name)
@@ -157,11 +161,23 @@ public sealed class EntityTester<TEntity, TState>
             : throw new ArgumentException(
                 $"{typeof(TEntity).Name} declares no {(isList ? "list" : "map")} '{name}' of {typeof(T).Name}.", nameof(name));
 
+    private WaitEnds ReadWaitEnds()
+    {
+        var ends = new WaitEnds { Answers = { _arrived } };
+        if (_timers.TryGetValue(StepsFeature.DelayTimer, out TimerRow? delay))
+        {
+            ends.DelayDue = delay.Due;
+        }
+
+        return ends;
+    }
+
     private async Task<CallReply> RunAsync(Message message, TimerRow? fired, HandlerCause cause = HandlerCause.Client)
     {
         var copies = new HandlerRecord();
         var stored = new StoredState(_stored, Items: _items.Open());
-        Task<(Outcome, StoredState)> HandleAsync() => _type.RunAsync(_id, stored, message, _services with { Cause = cause }, copies).AsTask();
+        HandlerServices services = _services with { Cause = cause, WaitEnds = ReadWaitEnds() };
+        Task<(Outcome, StoredState)> HandleAsync() => _type.RunAsync(_id, stored, message, services, copies).AsTask();
         (Outcome outcome, StoredState after) = await (RequiresNodeParity ? EmptyContext.RunAsync(HandleAsync) : HandleAsync()).ConfigureAwait(false);
         _stored = after.Bytes;
         _items.Apply(outcome);
@@ -172,6 +188,7 @@ public sealed class EntityTester<TEntity, TState>
 
         _events.AddRange(copies.Events);
         _sent.AddRange(copies.Sent);
+        _arrived.RemoveAll(answer => answer.Tag == message.StepTag);
         _unanswered.RemoveAll(request => request.StepTag == message.StepTag);
         _unanswered.AddRange(outcome.Sends.Select(send => send.Message).Where(request => request is { StepTag: not 0 }));
         _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));

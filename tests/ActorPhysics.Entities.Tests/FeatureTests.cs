@@ -45,6 +45,8 @@ public sealed partial class FeatureTests
         Commit(Person, new Outcome { State = Bytes("{}"), PutBack = new PutBack() });
         GiveDeadLetter(Neighbour);
         GiveDeadLetter(Person);
+        GiveAnswerOfStep(Neighbour);
+        GiveAnswerOfStep(Person);
         Fill(Neighbour);
         Fill(Person);
         Commit(Person, new Outcome { Steering = Steering.Pause });
@@ -225,6 +227,14 @@ public sealed partial class FeatureTests
         Commit(entity, new Outcome { State = Bytes("""{"name":"secret-first!"}""") });
         Commit(entity, new Outcome { State = Bytes(LargeState), Sends = { mail } });
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("Refused."));
+        _shard.Plan();
+    }
+
+    private void GiveAnswerOfStep(string entity)
+    {
+        var call = new Send { Destination = "rates", Message = new Message { Name = "Rate", StepTag = 1 }, WantsAnswer = true, Name = "rate" };
+        Commit(entity, new Outcome { Sends = { call, new Send { Cancel = call.Name } } });
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("The step throws."));
         _shard.Plan();
     }
 

@@ -48,6 +48,7 @@ internal abstract class Feature
         new OutboxWorkFeature(),
         new PutBacksFeature(),
         new SteeringFeature(),
+        new StepsFeature(),
         new TransitFeature(),
     ];
 

@@ -40,6 +40,7 @@ internal enum EntityTable : byte
     DeadLetters = (byte)'z',
     PutBacks = (byte)'{',
     Pauses = (byte)'|',
+    StepAnswers = (byte)'~',
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

@@ -28,6 +28,9 @@ internal sealed class WorkingCollection(
 
     public CollectionView View { get; private set; } = view;
 
+    /// <summary>How often it was cleared, or an item was set or removed.</summary>
+    public int Changes { get; private set; }
+
     public static CollectionView EmptyView(CollectionType type) => CollectionView.Of(new CollectionRow { Name = type.Name, IsList = type.IsList });
 
     /// <exception cref="EntityException">A list is stored under the name of this map, or a map under the name of this list.</exception>
@@ -47,6 +50,7 @@ internal sealed class WorkingCollection(
 
     public void Clear()
     {
+        Changes++;
         _isCleared = true;
         _tracked.Clear();
         View = EmptyView(type);
@@ -142,6 +146,7 @@ internal sealed class WorkingCollection(
     /// <param name="wasPresent">Null if only the store knows.</param>
     private void Set(ByteString key, object? value, bool? wasPresent)
     {
+        Changes++;
         var edit = new Item { Key = key, Value = value is null ? ByteString.Empty : Pending };
         _tracked[key] = new Tracked(value, AsLoaded: null, _tracked.GetValueOrDefault(key)?.Unknown);
         View = View.With(edit) with

@@ -10,6 +10,8 @@ internal sealed class WorkingCollections(EntityType type, EntityItems items)
     private readonly OrderedDictionary<string, WorkingCollection> _used = new(StringComparer.Ordinal);
     private readonly Dictionary<object, UnknownMember> _incomplete = new(ReferenceEqualityComparer.Instance);
 
+    public int Changes => _used.Values.Sum(static each => each.Changes);
+
     /// <inheritdoc cref="WorkingCollection"/>
     public WorkingCollection Open(IDurableCollection handle, Action enter)
     {

@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
@@ -10,8 +11,8 @@ namespace ActorPhysics.Entities.Processes;
 /// <summary>Takes a process through the steps that follow from one message. See docs/design/processes.md.</summary>
 internal sealed class StepRunner(ProcessType type, HandlerContext context, Message message)
 {
-    public const string DelayTimer = "$step";
-    public const string CheckTimer = "$step-check";
+    public const string DelayTimer = StepsFeature.DelayTimer;
+    public const string CheckTimer = StepsFeature.CheckTimer;
 
     /// <summary>The key of the step's name in the <see cref="Exception.Data"/> of what it has thrown.</summary>
     public const string FailedStepKey = "ActorPhysics.Step";
@@ -28,6 +29,8 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
 
     public ProcessType Type => type;
 
+    public required WaitEnds Ends { get; init; }
+
     public List<Step> Unreturned { get; } = [];
 
     /// <summary>Gives the message to the step that waits for it, or else to its handler. Returns the reply.</summary>
@@ -39,14 +42,13 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         {
             OnTimer(due);
         }
-        else if (FindAwaited() is { } wait)
+        else if (message is { Answer: not null, StepTag: not 0 } && StoredWait.FindAnswer(_waits, message.StepTag) is { } wait)
         {
             OnAnswer(wait, handler, request);
         }
         else if (handler.HasMethod)
         {
-            reply = await handler.InvokeAsync(entity, request).ConfigureAwait(true);
-            AfterHandler();
+            reply = await RunHandlerAsync(entity, handler, request).ConfigureAwait(true);
         }
         else if (message.Answer is not { IsCancelled: true, HasRefusal: true })
         {
@@ -75,62 +77,83 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
 
     private static bool IsDelay(StoredWait wait) => wait.Kind == StoredWait.Delay;
 
-    private StoredWait? FindAwaited() => message is { Answer: not null, StepTag: not 0 } && StoredWait.SubjectOf(message.StepTag) is var tag
-        ? Array.Find(_waits, wait => wait.Kind == StoredWait.Answer && wait.Subject == tag)
-        : null;
+    private static bool IsCondition(StoredWait wait) => wait.Kind == StoredWait.Condition;
+
+    private WaitOrder OrderWith(StoredWait? delivered) => WaitOrder.Of(_waits, Ends, _position.StepSince, context.Now, delivered);
 
     private void OnAnswer(StoredWait wait, Handler handler, object request)
     {
-        if (_waits.Contains(StoredWait.Unchecked) && FindMetOrMissing() is { } earlier)
+        WaitOrder order = OrderWith(wait);
+        StoredWait first = (order.MayFollowCondition ? FindMetOrMissing() : null) ?? order.First!;
+        if (first != wait)
         {
-            throw Lacks(earlier)
-                ? Missing($"condition {earlier.Subject}")
-                : new EntityException(EntityFailure.UnknownRequest, $"The answer waits for the step {earlier.Then}, whose condition held first.");
+            throw Lacks(first) ? Missing($"condition {first.Subject}") : new EarlierWaitException(first);
         }
 
-        if (type.FindStep(wait.Then, message.Name) is { } step)
-        {
-            RunSteps(step, step.Answer == handler ? request : step.Answer!.Decode(message));
-            return;
-        }
-
-        // A failure would commit nothing, and leave the other waits to win later.
-        StoreWaits(_waits is [_] ? throw Missing($"step {wait.Then}({message.Name})") : [wait]);
-        context.CancelTimer(DelayTimer);
-        context.Outcome.Sends.Add(new Send { Entity = context.Type.KeyOf(context.Id), Message = message });
+        StepMethod step = type.FindStep(wait.Then, message.Name) ?? throw Missing($"step {wait.Then}({message.Name})");
+        RunSteps(step, step.Answer == handler ? request : step.Answer!.Decode(message));
     }
 
     private void OnTimer(StepDue due)
     {
-        StoredWait? met = FindMetOrMissing();
-
-        // A missing condition was false after the last handler, unless that one could not check it.
-        bool isDelayFirst = due.EndsDelay && (met is null || (Lacks(met) && !_waits.Contains(StoredWait.Unchecked)));
-        switch (isDelayFirst ? Array.Find(_waits, IsDelay) : met)
+        StoredWait? delay = due.EndsDelay ? Array.Find(_waits, IsDelay) : null;
+        WaitOrder order = OrderWith(delay);
+        if (order.MayFollowCondition && FindMetOrMissing() is { } earlier)
         {
-            case null:
-                StoreWaits([.. _waits.Where(static wait => wait != StoredWait.Unchecked)]);
-                break;
-            case var condition when Lacks(condition):
-                throw Missing($"condition {condition.Subject}");
-            case var delay when IsDelay(delay) && _waits is [_] && type.FindStep(delay.Then) is null:
-                throw Missing($"step {delay.Then}");
-            case var first:
-                GoOnAfter(first);
-                break;
+            GoOnAfter(Lacks(earlier) ? throw Missing($"condition {earlier.Subject}") : earlier);
+        }
+        else if (order.First is null)
+        {
+            DropWaits(static wait => wait == StoredWait.Unchecked);
+        }
+        else if (order.First != delay)
+        {
+            DropWaits(wait => wait == delay || wait == StoredWait.Unchecked || IsCondition(wait));
+        }
+        else if (!Ends.HasCheckSetAt && FindMetOrMissing() is { } met && !Lacks(met))
+        {
+            // No change of the state has made it true, but the time or a deployment.
+            GoOnAfter(met);
+        }
+        else
+        {
+            RunSteps(type.FindStep(delay.Then) ?? throw Missing($"step {delay.Then}"), answer: null);
         }
     }
 
-    private void AfterHandler()
+    private async ValueTask<ByteString> RunHandlerAsync(Entity entity, Handler handler, object request)
     {
+        StoredWait[] earlier = OrderWith(delivered: null).MayFollowCondition ? Array.FindAll(_waits, IsMetOrMissing) : [];
+        if (earlier is [])
+        {
+            DropWaits(static wait => wait == StoredWait.Unchecked);
+        }
+
+        long visit = _position.StepCount;
+        HandlerChanges? before = Array.Exists(_waits, Lacks) ? context.ChangesSoFar() : null;
+        ByteString reply = await handler.InvokeAsync(entity, request).ConfigureAwait(true);
         if (_hasFailedStep)
         {
             throw new InvalidOperationException("The handler has caught the exception of a step, which may have done half of its work.");
         }
 
         RequireAllReturned();
-        if (context.Outcome.Deleted)
+
+        // A handler that only reads leaves no doubt about a condition that this build lacks.
+        if (!context.Outcome.Deleted && (before is null || before != context.ChangesSoFar()))
         {
+            CheckConditions(visit == _position.StepCount ? earlier : []);
+        }
+
+        return reply;
+    }
+
+    /// <param name="earlier">The conditions that held before the handler and before any other wait ended, or may have.</param>
+    private void CheckConditions(StoredWait[] earlier)
+    {
+        if (earlier is [var met, ..] && !Lacks(met))
+        {
+            GoOnAfter(met);
             return;
         }
 
@@ -139,7 +162,11 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             return;
         }
 
-        if (Lacks(condition))
+        if (OrderWith(delivered: null).First is not null)
+        {
+            DropWaits(wait => IsCondition(wait) && !earlier.Contains(wait));
+        }
+        else if (Lacks(condition))
         {
             // The handler's work counts. The timer waits for a build that can tell what follows from it.
             StoreWaits([.. _waits.Union([StoredWait.Unchecked])]);
@@ -164,6 +191,14 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         context.SetTimer(DelayTimer, TimeSpan.Zero, new StepDue(EndsDelay: true), period: null);
     }
 
+    private void DropWaits(Predicate<StoredWait> hasLost)
+    {
+        if (Array.Exists(_waits, hasLost))
+        {
+            StoreWaits(Array.FindAll(_waits, wait => !hasLost(wait)));
+        }
+    }
+
     private void StoreWaits(StoredWait[] waits)
     {
         _waits = waits;
@@ -172,19 +207,22 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     }
 
     /// <summary>Returns the first stored condition that holds, or that this build lacks.</summary>
-    private StoredWait? FindMetOrMissing() => Array.Find(_waits, wait => wait.Kind == StoredWait.Condition && (Lacks(wait) || Holds(wait.Subject)));
+    private StoredWait? FindMetOrMissing() => Array.Find(_waits, IsMetOrMissing);
 
-    private bool Lacks(StoredWait wait) => wait.Kind == StoredWait.Condition && type.FindCondition(wait.Subject) is null;
+    private bool IsMetOrMissing(StoredWait wait) => IsCondition(wait) && (Lacks(wait) || Holds(wait.Subject));
+
+    private bool Lacks(StoredWait wait) => IsCondition(wait) && type.FindCondition(wait.Subject) is null;
 
     private bool Holds(string condition)
     {
-        int before = CountEffects();
+        HandlerChanges before = context.ChangesSoFar();
         bool holds = (bool)type.FindCondition(condition)!.Invoke(_entity)!;
-        return CountEffects() == before
+        HandlerChanges after = context.ChangesSoFar();
+
+        // A state whose getters read a clock differs each time that it is written.
+        return after == before || (after.Effects == before.Effects && after != context.ChangesSoFar())
             ? holds
             : throw new InvalidOperationException($"The condition {condition} runs many times, so it must only read the state.");
-
-        int CountEffects() => context.Outcome.Sends.Count + context.Outcome.Timers.Count + context.Outcome.Events.Count;
     }
 
     private void RunSteps(StepMethod first, object? answer)
@@ -209,6 +247,12 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         {
             fault.Data[FailedStepKey] = step.Name;
             _hasFailedStep = true;
+            if (fault is EntityException { Failure: EntityFailure.UnknownRequest } && (answer is not null || message.Name == StepDue.MessageName))
+            {
+                // This build has the step, so the mistake is its own, and the step must not wait for another build.
+                throw new EntityException(EntityFailure.HandlerFailed, $"In the step {step.Name}: {fault.Message}", fault);
+            }
+
             throw;
         }
         finally

@@ -19,6 +19,9 @@ internal sealed record StoredWait(string Kind, string Subject, string Then)
 
     public static string SubjectOf(ulong tag) => tag.ToString("x", CultureInfo.InvariantCulture);
 
+    public static StoredWait? FindAnswer(StoredWait[] waits, ulong tag) =>
+        Array.Find(waits, wait => wait.Kind == Answer && wait.Subject == SubjectOf(tag));
+
     public static string Join(IEnumerable<StoredWait> waits) => string.Join(Separator, waits);
 
     /// <exception cref="EntityException">The text was changed by hand.</exception>

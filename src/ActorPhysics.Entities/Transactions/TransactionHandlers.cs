@@ -18,7 +18,8 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
     public InvalidOperationException Ended() =>
         new(body.WasGivenUp ? Flow.GivenUpMessage : "The transaction has ended. Use its handles only inside its body, and await every call.");
 
-    public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(EntityType type, ByteString key, StoredState state, Message message)
+    public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(
+        EntityType type, ByteString key, StoredState state, Message message, WaitEnds? ends)
     {
         // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
 #pragma warning disable MA0042 // DisposeAsync waits for the callback, and this method may continue inside it.
@@ -42,7 +43,8 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
         try
         {
-            ValueTask<(Outcome, StoredState)> HandleAsync() => type.RunAsync(type.IdOf(key), state, message, entities.Services with { Flow = flow });
+            ValueTask<(Outcome, StoredState)> HandleAsync() =>
+                type.RunAsync(type.IdOf(key), state, message, entities.Services with { Flow = flow, WaitEnds = ends });
             return await (
                 entities.Caller.Meter?.MeasureAsync(key, message, entities.Caller.Clock, HandleAsync) ?? HandleAsync()).ConfigureAwait(false);
         }

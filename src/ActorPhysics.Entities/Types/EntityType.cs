@@ -288,7 +288,7 @@ internal sealed class EntityType
             Cause = message.Context,
             Items = stored.Items ?? EntityItems.None,
         };
-        context.Process = _process is null ? null : new StepRunner(_process, context, message);
+        context.Process = _process is null ? null : new StepRunner(_process, context, message) { Ends = services.WaitEnds ?? new WaitEnds() };
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create!, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };

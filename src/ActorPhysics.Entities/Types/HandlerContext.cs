@@ -120,6 +120,11 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         }
     }
 
+    public HandlerChanges ChangesSoFar() => new(
+        type.StateCodec.Write(State).Json,
+        Outcome.Sends.Count + Outcome.Timers.Count + Outcome.Events.Count + (_collections?.Changes ?? 0),
+        Outcome.Deleted);
+
     public void CancelTimer(string name) => Outcome.Timers.Add(new TimerRow { Name = name });
 
     public void Send(Type entity, string to, object message) => Add(Prepare(entity, to, message));

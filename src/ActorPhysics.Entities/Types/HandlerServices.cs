@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Wire.Protos.Entities;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Entities.Types;
@@ -28,6 +29,9 @@ internal sealed record HandlerServices(IServiceProvider? Application, TimeProvid
     public EntityClient? Entities { get; init; }
 
     public HandlerCause Cause { get; init; }
+
+    /// <summary>Null unless the entity is a process.</summary>
+    public WaitEnds? WaitEnds { get; init; }
 
     public bool HasFilters { get; } = Application?.GetService<IServiceProviderIsService>()?.IsService(typeof(IEntityFilter)) == true;
 

@@ -25,6 +25,9 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
     private readonly (FeedOffset? Offset, ByteString? ListedThrough) _start = Parse(token?.Split('~')[0]);
     private readonly FeedHistory _history = ParseHistory(token);
 
+    /// <summary>Runs if the one entity does not exist at the start. Every later change is in the feed.</summary>
+    public Func<Task>? OnAbsent { get; init; }
+
     /// <exception cref="RefusedException">The caller may not read the one entity that it watches.</exception>
     public ValueTask RequireAccessAsync(CancellationToken cancellation) =>
         prefix is null ? gate.RequireAsync(watched, cancellation) : ValueTask.CompletedTask;
@@ -159,6 +162,11 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         }
 
         EntityRow row = await entities.Caller.LoadAsync(watched, entities.Timeout, cancellation).ConfigureAwait(false);
+        if (row.Version == 0 && OnAbsent is not null)
+        {
+            await OnAbsent().ConfigureAwait(false);
+        }
+
         row.Key = watched;
         return (after.IsEmpty && row.Version != 0 ? [row] : [], null);
     }

@@ -91,6 +91,7 @@ internal static class DeadLetters
 
     private static void Drop(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
     {
+        StepsFeature.Forget(tables, entity, item);
         if (item.Call.Origin is { } firing && TimerRows.FindAwaited(tables, entity, firing) is not null)
         {
             TimerRows.Remove(tables, entity, firing.Timer);
@@ -113,8 +114,9 @@ internal static class DeadLetters
             SentAt = dead.IsInDoubt && !isForced ? former.SentAt : 0,
             IsInherited = dead.IsInDoubt || !OwedQueues.IsOfEntities(former.Queue),
 
-            // An expiry may wait for it at the head of the timers' lane.
-            IsUnordered = former.IsUnordered || former.Queue == OwedQueues.Timers,
+            // An expiry may wait for it at the head of the timers' lane, and a step's later answer at the head of the answers' lane.
+            IsUnordered = former.IsUnordered || former.Queue == OwedQueues.Timers
+                || (StepsFeature.IsAnswer(former) && context.MachineVersion >= EntityRequests.KeptStateVersion),
         });
     }
 

@@ -21,9 +21,12 @@ internal static class OwedKeys
     {
         { IsUnordered: true } => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'u', .. Number(item.Number)]),
         { Queue: OwedQueues.Timers } => TimerLane(entity),
-        { Queue: OwedQueues.Messages } => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'m', .. item.Call.Key.Span]),
+        { Queue: OwedQueues.Messages } => MessageLane(entity, item.Call.Key.Span),
         _ => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'c', .. Hash(item.Queue)]),
     };
+
+    public static byte[] MessageLane(ReadOnlySpan<byte> entity, ReadOnlySpan<byte> receiver) =>
+        EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'m', .. receiver]);
 
     public static byte[] TimerLane(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Lanes, entity, "t"u8);
 

@@ -92,14 +92,25 @@ internal static class Sends
             answer.Name = item.Name;
             Answer(tables, context, entity, item, WithAnswer(item.Call.Message, item.Call.Message.Name, answer));
         }
+        else
+        {
+            StepsFeature.Forget(tables, entity, item);
+        }
     }
 
     public static Message WithAnswer(Message request, string name, ServiceAnswer answer) =>
         new() { Name = name, Json = request.Json, Answer = answer, Context = request.Context, StepTag = request.StepTag };
 
     /// <summary>Queues the answer to a call or question for the entity that has made it.</summary>
-    public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer) =>
-        tables.Lanes.Add(context, entity, new OwedItem
+    public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer)
+    {
+        OwedItem queued = AnswerItem(tables, context, entity, item, answer);
+        queued.IsUnordered = StepsFeature.NoteEnd(tables, context, entity, item);
+        tables.Lanes.Add(context, entity, queued);
+    }
+
+    public static OwedItem AnswerItem(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer) =>
+        new()
         {
             Id = EffectIds.Derive(item.Id, "answer"),
             Queue = OwedQueues.Messages,
@@ -107,7 +118,7 @@ internal static class Sends
             Since = context.Time.UnixMilliseconds,
             HeadStartMs = HeadStart.Of(tables, item, context.Time),
             AfterErasure = ErasedWork.MarkOf(tables, entity, item),
-        });
+        };
 
     private static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
     {
@@ -138,5 +149,9 @@ internal static class Sends
         tables.Lanes.Release(key, lane.Head);
         lane.Head.Ending = ending;
         tables.Lanes.Retry(key, lane, time: 0);
+        if (ending == Ending.Deadline)
+        {
+            StepsFeature.NoteEnd(tables, context, EntityKeys.EntityOf(key), lane.Head);
+        }
     }
 }

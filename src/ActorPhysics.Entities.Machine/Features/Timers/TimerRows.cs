@@ -9,6 +9,9 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The stored timers. One that is due is queued, and its row stays until the outcome of that firing removes it.</summary>
 internal static class TimerRows
 {
+    public static TimerRow? Find(EntityTables tables, ReadOnlySpan<byte> entity, string name) =>
+        tables.Find(KeyOf(entity, name), TimerRow.Parser) is { } timer && !TimerCancellations.IsVoid(tables, entity, timer) ? timer : null;
+
     /// <summary>Null if the firing has taken effect, or its timer was cancelled or set again.</summary>
     public static TimerRow? FindAwaited(EntityTables tables, ReadOnlySpan<byte> entity, Origin firing) =>
         tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser) is { } timer && timer.Token == firing.TimerToken

@@ -12,6 +12,7 @@ public sealed class FirstWaitTests
     [InlineData("step", "Withdrawn")]
     [InlineData("condition", "Cancelled")]
     [InlineData("answer", "Approved")]
+    [InlineData("type", "Numbered")]
     public async Task The_wait_that_ended_first_counts(string missing, string end)
     {
         bool isNextBuild = true;
@@ -19,13 +20,14 @@ public sealed class FirstWaitTests
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { max-backoff = 1 s, timeout = 5 m }")
         {
             Machines = (node, machines) => _ = isNextBuild ? machines.AddEntity<NextOrder>("order") : machines.AddEntity<Order>("order"),
-            Effects = (_, effects) => effects.AddService<Collect, string>("cards", (_, _, cancellation) => answer.Task.WaitAsync(cancellation)),
+            Effects = (_, effects) => effects.AddService<Collect, string>("cards", (_, _, cancellation) => answer.Task.WaitAsync(cancellation))
+                .AddService<NextNumber, int>("numbers", async (_, _, cancellation) => (await answer.Task.WaitAsync(cancellation)).Length),
         }.StartAsync();
         await cluster.UntilEntitiesAreCurrentAsync();
         await AskAsync(new IssueBill(missing));
         await DeployAsync(isNext: false);
 
-        if (missing == "answer")
+        if (missing is "answer" or "type")
         {
             answer.SetResult("receipt");
             await HostCluster.UntilAsync(async () => await CountFailuresAsync() == 1);
@@ -71,6 +73,50 @@ public sealed class FirstWaitTests
         Assert.Equal("Withdrawn", next.State!.Step);
     }
 
+    [Fact]
+    public async Task A_handler_that_changes_nothing_leaves_no_doubt_about_a_missing_condition()
+    {
+        var next = new EntityTester<NextOrder, BillState>();
+        await next.AskAsync(new IssueBill("unknown"));
+        var order = new EntityTester<Order, BillState> { Json = next.Json };
+
+        await order.AskAsync(new Discount(0));
+        Assert.Empty(order.Timers);
+        await order.AskAsync(new Discount(1));
+        Assert.Single(order.Timers);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task An_answer_that_arrives_during_a_pause_counts_after_a_restart(Host host)
+    {
+        var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var answer = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, "effects { max-backoff = 1 s, timeout = 5 m }")
+        {
+            Machines = (_, machines) => machines.AddEntity<NextOrder>("order"),
+            Effects = (_, effects) => effects.AddService<Collect, string>("cards", (_, _, cancellation) =>
+            {
+                called.TrySetResult();
+                return answer.Task.WaitAsync(cancellation);
+            }),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await cluster.EntitiesOf(1).Get("order", "a").AskAsync(new IssueBill("answer"));
+        await called.Task.WaitAsync(Eventually.Patience);
+        await cluster.SucceedsAsync("entities", "pause", "order", "a");
+        answer.SetResult("receipt");
+        await HostCluster.UntilAsync(
+            async () => !(await cluster.SucceedsAsync("entities", "show", "order", "a")).Contains("cards", StringComparison.Ordinal));
+
+        await cluster.KillAsync(1);
+        await cluster.StartAsync(1);
+        await cluster.EntitiesOf(1).Get("order", "a").AskAsync(new VoidBill());
+        await cluster.SucceedsAsync("entities", "resume", "order", "a");
+
+        Assert.Equal("Approved", (await cluster.EntitiesOf(1).States<BillState>().WaitForEndAsync("a").WaitAsync(Eventually.Patience)).Step);
+    }
+
     internal class Order : Process<BillState>
     {
         public static readonly TimeSpan Day = TimeSpan.FromDays(1);
@@ -80,6 +126,8 @@ public sealed class FirstWaitTests
             State.Card = issue.Card;
             MoveTo(Check);
         }
+
+        public void Handle(Discount discount) => State.Discounts += discount.Cents;
 
         public void Handle(VoidBill _) => State.Card = "";
 
@@ -103,12 +151,16 @@ public sealed class FirstWaitTests
             "step" => When(IsCancelled, then: Withdrawn).Or(Call("cards", Charge, then: Shipped)),
             "condition" => When(HasNoCard, then: Cancelled).Or(Call("cards", Charge, then: Shipped)),
             "answer" => When(IsCancelled, then: Cancelled).Or(Call("cards", Charge, then: Approved)),
+            "type" => When(IsCancelled, then: Cancelled).Or(Call("numbers", new NextNumber(), then: Numbered)),
+            "unknown" => When(HasNoCard, then: Withdrawn).Or(After(Day, then: Cancelled)),
             _ => When(IsCancelled, then: Cancelled).Or(After(Day, then: Withdrawn)),
         };
 
         private bool HasNoCard() => IsCancelled();
 
         private Step Approved(Answer<Collect, string> _) => End();
+
+        private Step Numbered(Answer<NextNumber, int> _) => End();
 
         private Step Withdrawn() => End();
     }
