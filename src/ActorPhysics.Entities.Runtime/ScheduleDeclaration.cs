@@ -79,13 +79,27 @@ internal sealed class ScheduleDeclaration(NodeCore node, EntityRuntime runtime, 
 
     private void WakeAfter(TimeSpan time) => node.Loop.SetTimer(node.Loop.Now + time, this, tag: 0);
 
+    private async Task<bool> HasOtherTimesAsync()
+    {
+        EntityRow row = await runtime.Caller.LoadAsync(Key, Timeout, CancellationToken.None).ConfigureAwait(false);
+        return !row.State.IsEmpty && Type.Read(name, row.State) is ScheduleState stored
+            && (stored.Cron, stored.TimeZone) != (times.Cron, times.TimeZone);
+    }
+
     private async Task<Exception?> AttemptAsync()
     {
         try
         {
-            Message message = Type.HandlerOf(_request).Encode(_request);
+            object request = await HasOtherTimesAsync().ConfigureAwait(false) ? new ChangeSchedule(_request) : _request;
+            Message message = Type.HandlerOf(request).Encode(request);
             CallReply reply = await runtime.Caller.CallAsync(Key, message, new Origin(), Timeout, CancellationToken.None).ConfigureAwait(false);
-            reply.Unwrap(codec: null);
+
+            // A leader that does not know the change keeps its times. This node declares again when it leads.
+            if (request is not ChangeSchedule || reply.Failure != (uint)EntityFailure.UnknownRequest)
+            {
+                reply.Unwrap(codec: null);
+            }
+
             return null;
         }
         catch (Exception fault)

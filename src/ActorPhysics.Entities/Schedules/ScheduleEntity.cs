@@ -1,14 +1,22 @@
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Protos.Entities;
-using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Schedules;
 
 /// <param name="Since">When the declaring node started, or began to lead. New times count from then, however long the call takes.</param>
 internal sealed record DeclareSchedule(string Cron, string TimeZone, DateTimeOffset Since);
 
+/// <summary>Declares other times than the stored ones. Release 0.5.0 does not know it, and so cannot take them for its own message.</summary>
+internal sealed record ChangeSchedule(DeclareSchedule Declaration);
+
 internal sealed record ScheduleDue;
+
+/// <summary>Of times that have replaced others. Release 0.5.0 lets it wait, whereas it would send its message at any times.</summary>
+internal sealed record ChangedScheduleDue;
+
+/// <summary>It is refused, so that it stays among the dead letters until an operator has seen it.</summary>
+internal sealed record ScheduleNotice(string Text);
 
 internal sealed class ScheduleState
 {
@@ -18,10 +26,13 @@ internal sealed class ScheduleState
 
     /// <summary>No message is owed for this time, or an earlier one.</summary>
     public DateTimeOffset DoneThrough { get; set; }
+
+    /// <summary>Null if the times have never changed.</summary>
+    public FormerTimes? Former { get; set; }
 }
 
 /// <summary>One declared schedule, with its name as the id. See docs/design/processes.md.</summary>
-internal sealed partial class ScheduleEntity : Entity<ScheduleState>
+internal sealed class ScheduleEntity : Entity<ScheduleState>
 {
     public const string TypeName = "actorphysics.schedule";
 
@@ -34,6 +45,14 @@ internal sealed partial class ScheduleEntity : Entity<ScheduleState>
     private DateTimeOffset? FirstOwed => Calendar.FindNext(Times, State.DoneThrough) is { } next && next <= Now ? next : null;
 
     private DeclaredSchedule? Declared => Context.Type.Types.Schedules.GetValueOrDefault(Id);
+
+    private object Due => State.Former is null ? new ScheduleDue() : new ChangedScheduleDue();
+
+    public static void Handle(ScheduleNotice notice) => throw new RefusedException(notice.Text);
+
+    public void Handle(ChangeSchedule change) => Handle(change.Declaration);
+
+    public void Handle(ChangedScheduleDue _) => Handle(new ScheduleDue());
 
     /// <summary>The leader's build makes the messages, so its times count, whichever node declares.</summary>
     public void Handle(DeclareSchedule request)
@@ -60,14 +79,23 @@ internal sealed partial class ScheduleEntity : Entity<ScheduleState>
         State.DoneThrough = declared.CatchesUp && FirstOwed is { } first ? first : Calendar.FindLast(Times, Now);
         TimeZoneInfo zone = TimeZoneInfo.FindSystemTimeZoneById(State.TimeZone);
         (string id, object message) = declared.Create(TimeZoneInfo.ConvertTime(State.DoneThrough, zone));
+        RequireHandler(declared.Receiver, message);
         Context.Send(declared.Receiver, id, message);
         ContinueIfOwing();
     }
 
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "The schedule '{Name}' has new times, and had not sent the message of {Missed:u}. Only its new times since then get one")]
-    private static partial void TimeReplaced(ILogger logger, string name, DateTimeOffset missed);
+    /// <summary>This build has the schedule, so the mistake is its own, and the timer must not wait for another build.</summary>
+    private void RequireHandler(Type receiver, object message)
+    {
+        try
+        {
+            _ = Context.Type.Types.Require(receiver).HandlerOf(message);
+        }
+        catch (EntityException fault) when (fault.Failure == EntityFailure.UnknownRequest)
+        {
+            throw new EntityException(EntityFailure.HandlerFailed, fault.Message, fault);
+        }
+    }
 
     private void Adopt(Schedule times, DateTimeOffset since)
     {
@@ -77,19 +105,27 @@ internal sealed partial class ScheduleEntity : Entity<ScheduleState>
         }
 
         // No build is here to make the message of a missed time, so the new times take over from it.
-        if (Exists && FirstOwed is { } missed)
+        if (Exists && FirstOwed is { } missed && missed <= since)
         {
-            since = missed <= since ? missed.AddMilliseconds(-1) : since;
-            if (Context.Logger is { } logger)
+            since = missed.AddMilliseconds(-1);
+        }
+
+        since = since > State.DoneThrough ? since : State.DoneThrough;
+        if (Exists)
+        {
+            var change = new ChangeOfTimes(State, times, since);
+            if (change.FindIrregularity(Now) is { } text)
             {
-                TimeReplaced(logger, Id, missed);
+                Send<ScheduleEntity>(Id, new ScheduleNotice($"{text} The times went from '{State.Cron}' to '{times.Cron}'."));
             }
+
+            State.Former = new FormerTimes(State.Cron, State.TimeZone, since, change.LastRun);
         }
 
         State.Cron = times.Cron;
         State.TimeZone = times.TimeZone;
-        State.DoneThrough = since > State.DoneThrough ? since : State.DoneThrough;
-        SetCronTimer(NextTimer, State.Cron, State.TimeZone, new ScheduleDue());
+        State.DoneThrough = since;
+        SetCronTimer(NextTimer, State.Cron, State.TimeZone, Due);
         ContinueIfOwing();
     }
 
@@ -97,7 +133,7 @@ internal sealed partial class ScheduleEntity : Entity<ScheduleState>
     {
         if (FirstOwed is not null)
         {
-            SetTimer(MissedTimer, TimeSpan.Zero, new ScheduleDue());
+            SetTimer(MissedTimer, TimeSpan.Zero, Due);
         }
     }
 }

@@ -52,17 +52,18 @@ public sealed class ScheduleChangeTests
             Machines = (_, machines) => machines.AddEntity<Bill>("bill").AddSchedule<Bill>(
                 "fee", times, "UTC", _ => times == Yearly ? ("yearly", new Discount(1)) : throw new InvalidOperationException("a bug")),
         }.StartAsync();
-        await HostCluster.UntilAsync(async () => await CountFailuresAsync() > 0);
+        await HostCluster.UntilAsync(async () => await FailuresAsync() is [_, ..]);
 
         await cluster.KillAsync(1);
         times = Yearly;
         await cluster.StartAsync(1);
-        await HostCluster.UntilAsync(async () => await CountFailuresAsync() == 0
+        await HostCluster.UntilAsync(async () => await FailuresAsync() is [{ Request: "ScheduleNotice", IsGivenUp: true }]
             && (await cluster.RunAsync("entities", "get", "actorphysics.schedule", "fee")).Output.Contains(Yearly, StringComparison.Ordinal));
 
         Assert.Null(await BillsOf(cluster).GetAsync("yearly"));
+        Assert.Contains("not sent", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
 
-        async Task<int> CountFailuresAsync() => (await cluster.EntitiesOf(1).ReadFailuresAsync("actorphysics.schedule")).Items.Count;
+        async Task<IReadOnlyList<FailingWork>> FailuresAsync() => (await cluster.EntitiesOf(1).ReadFailuresAsync("actorphysics.schedule")).Items;
     }
 
     private static EntityStates<BillState> BillsOf(HostCluster cluster) => cluster.EntitiesOf(1).States<BillState>();
