@@ -153,6 +153,12 @@ internal sealed class Batch(
             }
 
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
+            if (known.Ignores(call.Call.Message))
+            {
+                runtime.Log.Ignored(known, call.Call);
+                return (new Outcome { Reply = new CallReply() }, null);
+            }
+
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, WaitEnds = WaitEnds };
             StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =

@@ -43,6 +43,14 @@ public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, s
             (Error ?? Body) is { } json ? (TError?)ServiceJson.Default.TryRead(Encoding.UTF8.GetBytes(json), typeof(TError)) : null;
 }
 
+/// <summary>The reply or refusal of an entity that came after the time-out of its <c>Ask</c> or <c>AskAll</c>. Its handler is optional.</summary>
+public sealed class LateAnswer<TRequest, TReply>(Answer<TRequest, TReply> answer)
+    where TRequest : IRequest<TReply>
+{
+    /// <summary>What the asker would have got in time.</summary>
+    public Answer<TRequest, TReply> Answer => answer;
+}
+
 /// <summary>The answers of the entities that were asked together, in the order of the requests.</summary>
 public sealed class Answers<TRequest, TReply>(IEnumerable<Answer<TRequest, TReply>> answers) : IReadOnlyList<Answer<TRequest, TReply>>
     where TRequest : IRequest<TReply>

@@ -13,6 +13,7 @@ public static class EntityActions
     /// <param name="request">An <see cref="IRequest{TReply}"/>. It takes effect once, in order with this entity's messages to that one.</param>
     /// <param name="timeout">
     /// Ends the wait, unless it is <see cref="Timeout.InfiniteTimeSpan"/>. The request is still delivered, before any later message.
+    /// Its reply then comes as a <see cref="LateAnswer{TRequest, TReply}"/>.
     /// </param>
     public static void Ask<TEntity>(this Entity asker, string id, object request, TimeSpan timeout)
         where TEntity : Entity

@@ -104,6 +104,14 @@ public sealed class EntityTester<TEntity, TState>
             && ServiceRequests.ToMessage("", ServiceRequests.Read(typeof(TRequest), request.Json.Memory)).Json == message.Json;
     }
 
+    /// <summary>Gives the entity a <see cref="LateAnswer{TRequest, TReply}"/>.</summary>
+    public Task AnswerLateAsync<TRequest, TReply>(Answer<TRequest, TReply> answer)
+        where TRequest : IRequest<TReply>
+    {
+        ArgumentNullException.ThrowIfNull(answer);
+        return RunAsync(MessageOf(_type.HandlerOf(new LateAnswer<TRequest, TReply>(answer)).Name, answer), fired: null, HandlerCause.Message);
+    }
+
     /// <summary>Gives the entity the answers to an <c>AskAll</c>.</summary>
     public Task AnswerAllAsync<TRequest, TReply>(params IEnumerable<Answer<TRequest, TReply>> answers)
         where TRequest : IRequest<TReply>

@@ -107,12 +107,21 @@ internal static class ServiceAnswers
     public static Func<Message, object> ReaderFor(ParameterInfo answer)
     {
         NullabilityInfo reply = new NullabilityInfoContext().Create(answer).GenericTypeArguments[1];
-        bool isOne = answer.ParameterType.GetGenericTypeDefinition() == typeof(Answer<,>);
-        Func<Message, bool, NullabilityInfo?, object> decode = typeof(ServiceAnswers).GetMethod(isOne ? nameof(Decode) : nameof(DecodeAll))!
+        string method = answer.ParameterType.GetGenericTypeDefinition() switch
+        {
+            var kind when kind == typeof(Answers<,>) => nameof(DecodeAll),
+            var kind when kind == typeof(LateAnswer<,>) => nameof(DecodeLate),
+            _ => nameof(Decode),
+        };
+        Func<Message, bool, NullabilityInfo?, object> decode = typeof(ServiceAnswers).GetMethod(method)!
             .MakeGenericMethod(answer.ParameterType.GenericTypeArguments)
             .CreateDelegate<Func<Message, bool, NullabilityInfo?, object>>();
         return message => decode(message, reply.ReadState == NullabilityState.Nullable, reply);
     }
+
+    /// <inheritdoc cref="Decode"/>
+    public static LateAnswer<TRequest, TReply> DecodeLate<TRequest, TReply>(Message message, bool mayBeNull, NullabilityInfo? declared)
+        where TRequest : IRequest<TReply> => new(Decode<TRequest, TReply>(message, mayBeNull, declared));
 
     /// <inheritdoc cref="Decode"/>
     public static Answers<TRequest, TReply> DecodeAll<TRequest, TReply>(Message message, bool mayBeNull, NullabilityInfo? declared)

@@ -6,6 +6,7 @@ using System.Text;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Crashes;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
@@ -127,6 +128,9 @@ internal sealed class EntityType
     }
 
     public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name);
+
+    /// <summary>Whether it is a reply after a time-out, for which the class has no handler and needs none.</summary>
+    public bool Ignores(Message message) => Questions.IsLateAnswer(message) && FindHandler(message.Name) is null;
 
     public Handler HandlerNamed(string name) => _byName.GetValueOrDefault(name) ?? throw NoHandler(name);
 

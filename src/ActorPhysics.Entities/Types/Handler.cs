@@ -29,10 +29,16 @@ internal sealed class Handler
 
         (Message, _invoker) = (message, MethodInvoker.Create(method));
         Type? generic = message.IsGenericType ? message.GetGenericTypeDefinition() : null;
-        bool isAnswer = generic == typeof(Answer<,>) || generic == typeof(Answers<,>);
+        bool isAnswer = generic == typeof(Answer<,>) || generic == typeof(Answers<,>) || generic == typeof(LateAnswer<,>);
         Type request = isAnswer ? message.GenericTypeArguments[0] : message;
         _readAnswer = isAnswer ? ServiceAnswers.ReaderFor(method.GetParameters()[0]) : null;
-        Name = !isAnswer ? TypeShape.NameOf(message) : generic == typeof(Answer<,>) ? AnswerName(request) : AnswersName(request);
+        Name = generic switch
+        {
+            _ when generic == typeof(Answer<,>) => AnswerName(request),
+            _ when generic == typeof(Answers<,>) => AnswersName(request),
+            _ when generic == typeof(LateAnswer<,>) => Questions.LateAnswerName(TypeShape.NameOf(request)),
+            _ => TypeShape.NameOf(message),
+        };
         (Type? reply, _await) = Unwrap(method.ReturnType);
         _request = ValueCodec.Of(request, JsonRole.Request);
         Reply = reply is null ? null : ValueCodec.Of(reply, JsonRole.Reply);

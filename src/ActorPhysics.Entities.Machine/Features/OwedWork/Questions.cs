@@ -14,10 +14,17 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class Questions
 {
+    private const string LatePrefix = "LateAnswer<";
+
     public static bool IsQuestion(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.AnswerToken: not 0 };
 
     /// <summary>The name of the message that answers a request.</summary>
     public static string AnswerName(string request) => $"Answer<{request}>";
+
+    /// <summary>The name of the message that brings a reply after the time-out.</summary>
+    public static string LateAnswerName(string request) => $"{LatePrefix}{request}>";
+
+    public static bool IsLateAnswer(Message message) => message.Answer is not null && message.Name.StartsWith(LatePrefix, StringComparison.Ordinal);
 
     /// <param name="answers">Is queued once it has all answers.</param>
     public static void AddAll(
@@ -68,13 +75,26 @@ internal static class Questions
             item.Call.AnswerToken = 0;
             DeadLetters.Add(tables, entity, item, end, context.Time);
         }
+        else if (end.Answer is { } reply && item.AfterErasure == 0 && context.MachineVersion >= EntityRequests.KeptStateVersion)
+        {
+            reply.Entity = AskedBy(item);
+            Message request = item.Call.Message;
+            OwedItem late = Sends.AnswerItem(tables, context, entity, item, Sends.WithAnswer(request, LateAnswerName(request.Name), reply));
+            late.Id = EffectIds.Derive(item.Id, "late answer");
+            tables.Lanes.Add(context, entity, late);
+        }
+    }
+
+    private static string AskedBy(OwedItem question)
+    {
+        ReadOnlySpan<byte> key = question.Call.Key.Span;
+        return Encoding.UTF8.GetString(key[(EntityRequests.TypeOf(key).Length + 1)..]);
     }
 
     private static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem question, ServiceAnswer answer)
     {
-        ReadOnlySpan<byte> asked = question.Call.Key.Span;
         Message request = question.Call.Message;
-        answer.Entity = Encoding.UTF8.GetString(asked[(EntityRequests.TypeOf(asked).Length + 1)..]);
+        answer.Entity = AskedBy(question);
         if (question.Gather == 0)
         {
             Sends.Answer(tables, context, entity, question, Sends.WithAnswer(request, AnswerName(request.Name), answer));
