@@ -9,4 +9,10 @@ namespace ActorPhysics.Entities;
 public sealed class MigrationStepAttribute(int number) : Attribute
 {
     public int Number { get; } = number;
+
+    /// <summary>
+    /// The members that the step sets, removes or changes inside. The indexes of all others stay in use, and the step fails if it changes one of
+    /// those. If this is null, the members are inferred from the step's code where that is possible.
+    /// </summary>
+    public string[]? Changes { get; set; }
 }

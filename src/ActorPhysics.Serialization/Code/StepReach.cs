@@ -7,7 +7,7 @@ namespace ActorPhysics.Serialization;
 
 /// <summary>
 /// Finds the members of a stored object that a migration step can reach. It follows the step's argument along every path, and gives up at any use
-/// but a lookup or change under a constant name. See docs/design/stored-form.md.
+/// but a lookup or change under a constant name. It serves the steps that declare no changes. See docs/design/stored-form.md.
 /// </summary>
 internal sealed class StepReach
 {
@@ -18,12 +18,16 @@ internal sealed class StepReach
 
     private static readonly string[] ByName = ["get_Item", "set_Item", "Add", "TryAdd", "Remove", "ContainsKey", "TryGetPropertyValue"];
 
+    private static readonly Lazy<bool> Works = new(() => StepProbes.AreReadBy(Infer));
+
     private readonly SortedSet<string> _names = new(StringComparer.Ordinal);
     private int _framesLeft = 20_000;
     private int _depth;
 
-    /// <summary>The names that the step uses; null if it may reach any member.</summary>
-    public static string[]? NamesIn(MethodInfo step)
+    /// <summary>The names that the step uses; null if it may reach any member, or if this runtime's code cannot be read.</summary>
+    public static string[]? NamesIn(MethodInfo step) => Works.Value ? Infer(step) : null;
+
+    private static string[]? Infer(MethodInfo step)
     {
         var reach = new StepReach();
         bool isKnown = false;

@@ -14,12 +14,12 @@ internal sealed class MigrationSteps
     public const string VersionName = "$version";
 
     private readonly string _type;
-    private readonly (int Number, Action<JsonObject> Run)[] _steps;
+    private readonly Step[] _steps;
 
     // For each step, the names that it uses.
     private string[]?[]? _reached;
 
-    private MigrationSteps(Type type, (int Number, Action<JsonObject> Run)[] steps)
+    private MigrationSteps(Type type, Step[] steps)
     {
         _type = TypeShape.NameOf(type);
         _steps = steps;
@@ -34,12 +34,12 @@ internal sealed class MigrationSteps
     /// <exception cref="NotSupportedException">A step is declared wrongly.</exception>
     public static MigrationSteps Of(Type type)
     {
-        (int Number, Action<JsonObject> Run)[] steps =
+        Step[] steps =
         [
             .. TypeShape.Lineage(type).Concat(type.GetInterfaces()).Where(each => !TypeShape.IsBaseLibrary(each))
                 .SelectMany(each => each.GetMethods(TypeShape.Declared | BindingFlags.Static))
                 .Where(method => method.IsDefined(typeof(MigrationStepAttribute)))
-                .Select(method => (method.GetCustomAttribute<MigrationStepAttribute>()!.Number, Bind(method)))
+                .Select(Bind)
                 .OrderBy(step => step.Number),
         ];
         if (steps.Where((step, place) => step.Number < 1 || step.Number != steps[0].Number + place).Any())
@@ -54,7 +54,7 @@ internal sealed class MigrationSteps
     /// <summary>The earlier versions from which the remaining steps cannot reach a member, the latest first.</summary>
     public int[] VersionsThatKeep(StoredProperty member)
     {
-        _reached ??= Array.ConvertAll(_steps, step => StepReach.NamesIn(step.Run.Method));
+        _reached ??= Array.ConvertAll(_steps, step => step.Changes ?? StepReach.NamesIn(step.Run.Method));
         string[] own = [member.Name, member.Member.Name, member.DeclaredName, .. member.FormerNames];
         int keeping = Enumerable.Reverse(_reached).TakeWhile(names => names is not null && !Array.Exists(names, MayBeOwn)).Count();
         return [.. Enumerable.Range(Latest - keeping, keeping).Reverse()];
@@ -71,13 +71,18 @@ internal sealed class MigrationSteps
             throw new MismatchException($"It needs migration step {version + 1} of {_type}, which this build lacks.");
         }
 
-        foreach ((int number, Action<JsonObject> run) in _steps.Where(step => step.Number > version))
+        foreach ((int number, Action<JsonObject> run, string[]? changes) in _steps.Where(step => step.Number > version))
         {
             try
             {
                 // Each step gets parsed JSON, whether the one before ran just now or a year ago.
                 var document = new StepDocument(stored);
                 run(document.Json);
+                if (changes is not null)
+                {
+                    RequireOnly(changes, new StepDocument(stored).Json, document.Json);
+                }
+
                 stored = document.ToStored();
             }
             catch (Exception fault) when (fault is not OutOfMemoryException)
@@ -89,13 +94,29 @@ internal sealed class MigrationSteps
         return JsonMarshal.GetRawUtf8Value(stored);
     }
 
-    private static Action<JsonObject> Bind(MethodInfo method)
+    /// <summary>Indexes rely on the declaration, so a step that breaks it must give no state.</summary>
+    private static void RequireOnly(string[] changes, JsonObject before, JsonObject after)
     {
+        foreach (string name in before.Concat(after).Select(member => member.Key).Distinct(StringComparer.Ordinal))
+        {
+            if (!Array.Exists(changes, each => StoredProperty.AreAlike(each, name))
+                && (before.ContainsKey(name) != after.ContainsKey(name) || !JsonNode.DeepEquals(before[name], after[name])))
+            {
+                throw new InvalidOperationException($"It has changed '{name}'. Add that member to its Changes.");
+            }
+        }
+    }
+
+    private static Step Bind(MethodInfo method)
+    {
+        MigrationStepAttribute declared = method.GetCustomAttribute<MigrationStepAttribute>()!;
         bool isStep = method is { IsStatic: true, ContainsGenericParameters: false } && method.ReturnType == typeof(void)
             && method.GetParameters() is [var only] && only.ParameterType == typeof(JsonObject)
             && !method.IsDefined(typeof(AsyncStateMachineAttribute));
         return isStep
-            ? method.CreateDelegate<Action<JsonObject>>()
+            ? new Step(declared.Number, method.CreateDelegate<Action<JsonObject>>(), declared.Changes)
             : throw new NotSupportedException($"Declare the migration step as 'static void {method.Name}(JsonObject json)'.");
     }
+
+    private sealed record Step(int Number, Action<JsonObject> Run, string[]? Changes);
 }
