@@ -156,7 +156,8 @@ public sealed class EntityTransaction
 
     private async Task<(Outcome, StoredState, UniqueClaim[])> RunHereAsync(EntityType type, EntityCopy copy, Message message)
     {
-        (Outcome outcome, StoredState after) = await _handlers.RunAsync(type, copy.Key, copy.State, message, copy.Row!.WaitEnds).ConfigureAwait(false);
+        (Outcome outcome, StoredState after) =
+            await _handlers.RunAsync(type, copy.Key, copy.State, message, copy.Row!.WaitEnds).ConfigureAwait(false);
         GainedValue[] gained = UniqueValues.GainedBy(type, copy.State.Bytes, after.Bytes);
         return (outcome, after, await UniqueValues.ClaimAsync(_entities.Caller, type, copy.Key, gained, _deadline.Remaining).ConfigureAwait(false));
     }

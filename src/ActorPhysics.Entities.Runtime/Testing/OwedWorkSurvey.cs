@@ -121,7 +121,7 @@ internal sealed class OwedWorkSurvey
         NoteDue(waiting.Select(lane => lane.Row.Rank).FirstOrDefault());
         IEnumerable<(ByteString, LaneRow)> due = LanesOf(tables, queue, LaneState.Ending)
             .Concat(LanesOf(tables, queue, LaneState.Ready).Take(MaxLanesOfQueue))
-            .Concat(waiting.Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(lane.Row)).Take(MaxLanesOfQueue));
+            .Concat(waiting.Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(tables, lane.Row)).Take(MaxLanesOfQueue));
         var hastened = new Settlements();
         foreach ((ByteString key, LaneRow lane) in due)
         {
@@ -152,8 +152,13 @@ internal sealed class OwedWorkSurvey
 
     /// <summary>
     /// It has not failed, but gave way to others, as behind a slow handler. Its pause would never end on a clock that stands still. An expiry that
-    /// waits for a dead timer has no such end.
+    /// waits for a dead timer has no such end, nor has a step's answer behind a wait that ended earlier.
     /// </summary>
-    private bool IsOnlyPostponed(LaneRow lane) =>
-        lane.Head is { Attempts: 0, LastFailure: "" } && lane.Head.Call.NotBefore <= _handlerTimeMs && lane.Rank != EntityRequests.MaxTime;
+    private bool IsOnlyPostponed(EntityTables tables, LaneRow lane) =>
+        lane.Head is { Attempts: 0, LastFailure: "" } && lane.Head.Call.NotBefore <= _handlerTimeMs && lane.Rank != EntityRequests.MaxTime
+        && !(StepsFeature.IsAnswer(lane.Head) && FollowsOtherWait(StepsFeature.Read(tables, lane.Head.Call.Key), lane.Head));
+
+    private bool FollowsOtherWait(WaitEnds ends, OwedItem answer) => ends.HasCheckSetAt
+        || (ends.HasDelayDue && ends.DelayDue <= _logTime.UnixMilliseconds)
+        || (ends.Answers is [var first, ..] && first.Tag != answer.Call.Message.StepTag);
 }

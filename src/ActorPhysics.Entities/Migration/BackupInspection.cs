@@ -123,7 +123,13 @@ internal sealed class BackupInspection(EntityTypes types)
     private void CheckMessage(ByteString key, Message message)
     {
         Messages++;
-        Check(key, $"message {message.Name}", message.Json, type => _ = type.Ignores(message) ? null : type.HandlerNamed(message.Name).Decode(message));
+        Check(key, $"message {message.Name}", message.Json, type =>
+        {
+            if (!type.Ignores(message))
+            {
+                type.HandlerNamed(message.Name).Decode(message);
+            }
+        });
     }
 
     private void Check(ByteString key, string part, ByteString json, Action<EntityType> read)

@@ -218,6 +218,13 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         HandlerChanges before = context.ChangesSoFar();
         bool holds = (bool)type.FindCondition(condition)!.Invoke(_entity)!;
         HandlerChanges after = context.ChangesSoFar();
+        if (after != before && after.MayBeLazyAfter(before))
+        {
+            // A value that is made on demand is made once.
+            before = after;
+            type.FindCondition(condition)!.Invoke(_entity);
+            after = context.ChangesSoFar();
+        }
 
         // A state whose getters read a clock differs each time that it is written.
         return after == before || (after.Effects == before.Effects && after != context.ChangesSoFar())

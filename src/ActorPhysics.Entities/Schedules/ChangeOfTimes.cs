@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -40,7 +39,7 @@ internal sealed class ChangeOfTimes(ScheduleState state, Schedule next, DateTime
 
     private static TimeSpan? PeriodAt(Schedule times, DateTimeOffset time) => Calendar.FindNext(times, time) - Calendar.FindLast(times, time);
 
-    private static string TextOf(int count) => count.ToString(CultureInfo.InvariantCulture) + (count == MaxCounted ? " or more" : "");
+    private static string TextOf(int count) => count == MaxCounted ? $"{count} or more" : $"{count}";
 
     private string? FindUnsent(DateTimeOffset now)
     {

@@ -9,6 +9,7 @@ public sealed class ConditionTests
 
     [Theory]
     [InlineData("member")]
+    [InlineData("flag")]
     [InlineData("nested")]
     [InlineData("list")]
     [InlineData("delete")]
@@ -64,6 +65,7 @@ public sealed class ConditionTests
             Action act = State.Change switch
             {
                 "member" => () => State.Checks++,
+                "flag" => () => State.Checks = 1,
                 "nested" => () => State.Seen.Add(1),
                 "list" => () => Log.Add(1),
                 "delete" => Delete,

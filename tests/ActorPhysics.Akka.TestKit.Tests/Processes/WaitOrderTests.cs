@@ -34,7 +34,7 @@ public sealed class WaitOrderTests
         Assert.Equal("Open", (await StateAsync(app)).Step);
 
         _outages.Names = [];
-        await (await OutboxAsync(app)).RequeueMatchingAsync(new DeadLetterFilter());
+        await (await OutboxAsync(app)).RequeueMatchingAsync(DeadLetterFilter.All);
         await PassAsync(app, Minute);
         await PassAsync(app, Minute);
         OfferState end = await StateAsync(app);
@@ -78,7 +78,7 @@ public sealed class WaitOrderTests
         FailingWork dead = Assert.Single((await app.Entities.ReadFailuresAsync("offer")).Items, each => each.IsGivenUp);
         Assert.Contains("no handler", dead.Reason, StringComparison.Ordinal);
 
-        await (await OutboxAsync(app)).DropMatchingAsync(new DeadLetterFilter());
+        await (await OutboxAsync(app)).DropMatchingAsync(DeadLetterFilter.All);
         await AskAsync(app, new Withdraw());
 
         Assert.Equal("Withdrawn", (await StateAsync(app)).Step);

@@ -115,8 +115,7 @@ internal static class DeadLetters
             IsInherited = dead.IsInDoubt || !OwedQueues.IsOfEntities(former.Queue),
 
             // An expiry may wait for it at the head of the timers' lane, and a step's later answer at the head of the answers' lane.
-            IsUnordered = former.IsUnordered || former.Queue == OwedQueues.Timers
-                || (StepsFeature.IsAnswer(former) && context.MachineVersion >= EntityRequests.KeptStateVersion),
+            IsUnordered = former.IsUnordered || former.Queue == OwedQueues.Timers || StepsFeature.IsNoted(tables, entity, former),
         });
     }
 

@@ -23,6 +23,9 @@ internal sealed class StepsFeature : Feature
 
     public static bool IsAnswer(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.Message: { StepTag: not 0, Answer: not null } };
 
+    public static bool IsNoted(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
+        IsAnswer(item) && NoteOf(Find(tables, entity), item) is not null;
+
     public static WaitEnds Read(EntityTables tables, ByteString entity)
     {
         WaitEnds ends = Find(tables, entity.Span);

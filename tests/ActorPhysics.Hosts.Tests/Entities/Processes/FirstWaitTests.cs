@@ -12,7 +12,6 @@ public sealed class FirstWaitTests
     [InlineData("step", "Withdrawn")]
     [InlineData("condition", "Cancelled")]
     [InlineData("answer", "Approved")]
-    [InlineData("type", "Numbered")]
     public async Task The_wait_that_ended_first_counts(string missing, string end)
     {
         bool isNextBuild = true;
@@ -20,14 +19,13 @@ public sealed class FirstWaitTests
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { max-backoff = 1 s, timeout = 5 m }")
         {
             Machines = (node, machines) => _ = isNextBuild ? machines.AddEntity<NextOrder>("order") : machines.AddEntity<Order>("order"),
-            Effects = (_, effects) => effects.AddService<Collect, string>("cards", (_, _, cancellation) => answer.Task.WaitAsync(cancellation))
-                .AddService<NextNumber, int>("numbers", async (_, _, cancellation) => (await answer.Task.WaitAsync(cancellation)).Length),
+            Effects = (_, effects) => effects.AddService<Collect, string>("cards", (_, _, cancellation) => answer.Task.WaitAsync(cancellation)),
         }.StartAsync();
         await cluster.UntilEntitiesAreCurrentAsync();
         await AskAsync(new IssueBill(missing));
         await DeployAsync(isNext: false);
 
-        if (missing is "answer" or "type")
+        if (missing == "answer")
         {
             answer.SetResult("receipt");
             await HostCluster.UntilAsync(async () => await CountFailuresAsync() == 1);
@@ -88,33 +86,39 @@ public sealed class FirstWaitTests
 
     [Theory]
     [BothHosts]
-    public async Task An_answer_that_arrives_during_a_pause_counts_after_a_restart(Host host)
+    public async Task An_answer_that_arrives_during_a_pause_counts_under_a_build_that_lacks_its_type(Host host)
     {
+        bool isNextBuild = true;
         var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var answer = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var answer = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, "effects { max-backoff = 1 s, timeout = 5 m }")
         {
-            Machines = (_, machines) => machines.AddEntity<NextOrder>("order"),
-            Effects = (_, effects) => effects.AddService<Collect, string>("cards", (_, _, cancellation) =>
+            Machines = (node, machines) => _ = isNextBuild ? machines.AddEntity<NextOrder>("order") : machines.AddEntity<Order>("order"),
+            Effects = (_, effects) => effects.AddService<NextNumber, int>("numbers", (_, _, cancellation) =>
             {
                 called.TrySetResult();
                 return answer.Task.WaitAsync(cancellation);
             }),
         }.StartAsync();
         await cluster.UntilEntitiesAreCurrentAsync();
-        await cluster.EntitiesOf(1).Get("order", "a").AskAsync(new IssueBill("answer"));
+        await cluster.EntitiesOf(1).Get("order", "a").AskAsync(new IssueBill("type"));
         await called.Task.WaitAsync(Eventually.Patience);
         await cluster.SucceedsAsync("entities", "pause", "order", "a");
-        answer.SetResult("receipt");
+        answer.SetResult(7);
         await HostCluster.UntilAsync(
-            async () => !(await cluster.SucceedsAsync("entities", "show", "order", "a")).Contains("cards", StringComparison.Ordinal));
+            async () => !(await cluster.SucceedsAsync("entities", "show", "order", "a")).Contains("numbers", StringComparison.Ordinal));
 
         await cluster.KillAsync(1);
+        isNextBuild = false;
         await cluster.StartAsync(1);
         await cluster.EntitiesOf(1).Get("order", "a").AskAsync(new VoidBill());
         await cluster.SucceedsAsync("entities", "resume", "order", "a");
+        await HostCluster.UntilAsync(async () => (await cluster.EntitiesOf(1).ReadFailuresAsync("order")).Items is [{ Attempts: 0 }]);
+        await cluster.KillAsync(1);
+        isNextBuild = true;
+        await cluster.StartAsync(1);
 
-        Assert.Equal("Approved", (await cluster.EntitiesOf(1).States<BillState>().WaitForEndAsync("a").WaitAsync(Eventually.Patience)).Step);
+        Assert.Equal("Numbered", (await cluster.EntitiesOf(1).States<BillState>().WaitForEndAsync("a").WaitAsync(Eventually.Patience)).Step);
     }
 
     internal class Order : Process<BillState>

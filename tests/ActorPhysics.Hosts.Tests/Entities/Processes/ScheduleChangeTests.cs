@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Processes;
@@ -24,7 +25,6 @@ public sealed class ScheduleChangeTests
         ActorPhysicsClient client = await cluster.ConnectAsync();
 
         await LeadAsync(node: 3, EverySecond);
-        await HostCluster.UntilAsync(async () => await BillsOf(cluster).GetAsync("often") is not null);
         await LeadAsync(node: 1, Yearly);
         await LeadAsync(node: 3, EverySecond);
 
@@ -38,7 +38,8 @@ public sealed class ScheduleChangeTests
                 await HostCluster.UntilLeadsAsync(client, shard.Group, new NodeId(node));
             }
 
-            return (await cluster.RunAsync("entities", "get", "actorphysics.schedule", "fee")).Output.Contains(times, StringComparison.Ordinal);
+            return (await cluster.EntitiesOf(1).States<ScheduleState>().GetAsync("fee"))?.Cron == times
+                && await BillsOf(cluster).GetAsync("often") is not null;
         });
     }
 
