@@ -117,7 +117,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         }
         else
         {
-            RunSteps(type.FindStep(delay.Then) ?? throw Missing($"step {delay.Then}"), answer: null);
+            GoOnAfter(type.FindStep(delay.Then) is null ? throw Missing($"step {delay.Then}") : delay);
         }
     }
 
