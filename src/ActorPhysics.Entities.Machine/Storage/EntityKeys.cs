@@ -43,6 +43,7 @@ internal enum EntityTable : byte
     PutBacks = (byte)'{',
     Pauses = (byte)'|',
     ArrivingTimers = (byte)'}',
+    StepAnswers = (byte)'~',
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

@@ -19,7 +19,7 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
         new(body.WasGivenUp ? Flow.GivenUpMessage : "The transaction has ended. Use its handles only inside its body, and await every call.");
 
     public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(
-        EntityType type, ByteString key, StoredState state, Message message, int machineVersion)
+        EntityType type, ByteString key, StoredState state, Message message, EntityRow row)
     {
         // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
 #pragma warning disable MA0042 // DisposeAsync waits for the callback, and this method may continue inside it.
@@ -43,7 +43,7 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
         try
         {
-            HandlerServices services = entities.Services with { Flow = flow, Source = new WorkSource(machineVersion) };
+            HandlerServices services = entities.Services with { Flow = flow, Source = new WorkSource(row.MachineVersion), WaitEnds = row.WaitEnds };
             ValueTask<(Outcome, StoredState)> HandleAsync() => type.RunAsync(type.IdOf(key), state, message, services);
             return await (
                 entities.Caller.Meter?.MeasureAsync(key, message, entities.Caller.Clock, HandleAsync) ?? HandleAsync()).ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Processes;
@@ -24,7 +25,6 @@ public sealed class ScheduleChangeTests
         ActorPhysicsClient client = await cluster.ConnectAsync();
 
         await LeadAsync(node: 3, EverySecond);
-        await HostCluster.UntilAsync(async () => await BillsOf(cluster).GetAsync("often") is not null);
         await LeadAsync(node: 1, Yearly);
         await LeadAsync(node: 3, EverySecond);
 
@@ -38,7 +38,8 @@ public sealed class ScheduleChangeTests
                 await HostCluster.UntilLeadsAsync(client, shard.Group, new NodeId(node));
             }
 
-            return (await cluster.RunAsync("entities", "get", "actorphysics.schedule", "fee")).Output.Contains(times, StringComparison.Ordinal);
+            return (await cluster.EntitiesOf(1).States<ScheduleState>().GetAsync("fee"))?.Cron == times
+                && await BillsOf(cluster).GetAsync("often") is not null;
         });
     }
 
@@ -52,17 +53,18 @@ public sealed class ScheduleChangeTests
             Machines = (_, machines) => machines.AddEntity<Bill>("bill").AddSchedule<Bill>(
                 "fee", times, "UTC", _ => times == Yearly ? ("yearly", new Discount(1)) : throw new InvalidOperationException("a bug")),
         }.StartAsync();
-        await HostCluster.UntilAsync(async () => await CountFailuresAsync() > 0);
+        await HostCluster.UntilAsync(async () => await FailuresAsync() is [_, ..]);
 
         await cluster.KillAsync(1);
         times = Yearly;
         await cluster.StartAsync(1);
-        await HostCluster.UntilAsync(async () => await CountFailuresAsync() == 0
+        await HostCluster.UntilAsync(async () => await FailuresAsync() is [{ Request: "ScheduleNotice", IsGivenUp: true }]
             && (await cluster.RunAsync("entities", "get", "actorphysics.schedule", "fee")).Output.Contains(Yearly, StringComparison.Ordinal));
 
         Assert.Null(await BillsOf(cluster).GetAsync("yearly"));
+        Assert.Contains("not sent", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
 
-        async Task<int> CountFailuresAsync() => (await cluster.EntitiesOf(1).ReadFailuresAsync("actorphysics.schedule")).Items.Count;
+        async Task<IReadOnlyList<FailingWork>> FailuresAsync() => (await cluster.EntitiesOf(1).ReadFailuresAsync("actorphysics.schedule")).Items;
     }
 
     private static EntityStates<BillState> BillsOf(HostCluster cluster) => cluster.EntitiesOf(1).States<BillState>();
