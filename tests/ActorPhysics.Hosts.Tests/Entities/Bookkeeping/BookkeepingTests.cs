@@ -1,0 +1,51 @@
+using System.Diagnostics;
+using ActorPhysics.Hosts.Tests.Entities.People;
+using ActorPhysics.Testing;
+using Xunit.Abstractions;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
+
+/// <summary>
+/// A service with timers, messages, processes, jobs, a schedule and erasures is restored, put back, resharded and deployed at random moments.
+/// The provider never sees one charge under two keys or two charges under one, no money is lost, and no erased text returns unreported.
+/// </summary>
+/// <remarks>
+/// The property exempts these cases, and no others:
+/// <list type="bullet">
+/// <item>A restore undoes the requests since its backup, and their charges stay with the provider. A client that repeats one orders new work.</item>
+/// <item>A put-back undoes only one side of a transfer. So the ledger, the letters and the customers who are not erased are never put back.</item>
+/// <item>An entity that the export tells the operator to check is not put back, and only processes are put back without their timers.</item>
+/// <item>A backup file knows no later erasure, and an archive none of another cluster, so the clients repeat those after a restore.
+/// A cluster is given up only once its archive has all erasures.</item>
+/// <item>Coins may be missing, and an erased name may be back, while the health or a dead letter names the customer.</item>
+/// <item>A periodic timer skips the periods of an outage, so a count of its firings names no piece of work. The service chains its timers.</item>
+/// </list>
+/// To add a kind of work, register its entity in <see cref="Builds"/>, order it in <see cref="Clients"/>, say in <see cref="Inspector"/> when it is
+/// busy, and list it in <see cref="PutBack"/>. Each handler that sends or calls must change its state. An operator's act goes into <see cref="Plot"/>.
+/// </remarks>
+public sealed class BookkeepingTests(ITestOutputHelper output)
+{
+    [Theory]
+    [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public Task The_books_are_right_after_a_short_run(Host host) => RunAsync(host, nodes: 1, rounds: 2, Town.Seed);
+
+    [Theory]
+    [InlineData(Host.Standalone, 1, 1)]
+    [InlineData(Host.Akka, 1, 2)]
+    [InlineData(Host.Standalone, 3, 3)]
+    [InlineData(Host.Akka, 3, 4)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public Task The_books_are_right_after_a_long_run(Host host, int nodes, int seedOffset) =>
+        RunAsync(host, nodes, rounds: 5, unchecked(Town.Seed + seedOffset));
+
+    private async Task RunAsync(Host host, int nodes, int rounds, int seed)
+    {
+        var time = Stopwatch.StartNew();
+        var provider = new Provider();
+        await using var site = new Site(host, nodes, provider);
+        await site.StartAsync();
+
+        await new Plot(site, provider, new Random(seed), line => output.WriteLine($"{time.ElapsedMilliseconds,6} ms {line}")).RunAsync(rounds);
+    }
+}

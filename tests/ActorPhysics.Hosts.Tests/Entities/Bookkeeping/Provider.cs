@@ -1,0 +1,31 @@
+using System.Collections.Concurrent;
+using ActorPhysics.Effects;
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
+
+/// <param name="Name">Says which piece of work this is, in the application's terms.</param>
+public sealed record Charge(string Name) : IRequest<string>;
+
+public sealed record Announce(string Charge);
+
+/// <summary>A payment provider that outlives all clusters. It answers a key that it knows with the name of the first charge under that key.</summary>
+internal sealed class Provider
+{
+    public const string Cards = "cards";
+
+    private readonly ConcurrentDictionary<string, string> _chargeByKey = [];
+    private readonly ConcurrentQueue<(int Cluster, Attempt Attempt)> _attempts = [];
+
+    public Attempt[] Attempts => [.. _attempts.Select(each => each.Attempt)];
+
+    public string[] ChargesFrom(int cluster) => [.. _attempts.Where(each => each.Cluster == cluster).Select(each => each.Attempt.Charge)];
+
+    public void Serve(int cluster, EffectDeliverers effects) => effects
+        .AddService<Announce>(Cards, (_, _, _) => Task.CompletedTask)
+        .AddService<Charge, string>(Cards, (charge, key, _) =>
+        {
+            _attempts.Enqueue((cluster, new Attempt(key, charge.Name)));
+            return Task.FromResult(_chargeByKey.GetOrAdd(key, charge.Name));
+        });
+}

@@ -1,0 +1,48 @@
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
+
+public sealed record Subscribe(int Renewals, TimeSpan Period);
+
+public sealed record Renew(int Number, Subscribe Terms);
+
+public sealed class SubscriptionState
+{
+    public int RenewalsLeft { get; set; }
+
+    public int Payments { get; set; }
+}
+
+/// <summary>Charges from a chain of timers.</summary>
+public sealed class Subscription<TBuild> : Entity<SubscriptionState>
+    where TBuild : IBuild
+{
+    public void Handle(Subscribe terms) => PlanRenewalAfter(0, terms);
+
+    public void Handle(Renew renew)
+    {
+        string name = $"{Id}/{renew.Number}";
+        if (TBuild.IsNext)
+        {
+            Call(Provider.Cards, new Announce(name));
+        }
+
+        Call(Provider.Cards, new Charge(name));
+        PlanRenewalAfter(renew.Number, renew.Terms);
+    }
+
+    public void Handle(Answer<Charge, string> answer)
+    {
+        State.Payments++;
+        Send<Ledger>(Ledger.Main, Book.Of(answer));
+    }
+
+    private void PlanRenewalAfter(int number, Subscribe terms)
+    {
+        State.RenewalsLeft = terms.Renewals - number;
+        if (State.RenewalsLeft > 0)
+        {
+            SetTimer("renewal", terms.Period, new Renew(number + 1, terms));
+        }
+    }
+}

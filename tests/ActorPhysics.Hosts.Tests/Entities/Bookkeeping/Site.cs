@@ -1,0 +1,141 @@
+using System.Text.Json;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosts.Tests.Archive;
+using ActorPhysics.Testing;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
+
+/// <param name="Cluster">The number of the cluster that it was taken of.</param>
+/// <param name="Time">The time in an archive; null for a backup file.</param>
+internal sealed record Backup(int Cluster, string Path, string? Time);
+
+/// <summary>Runs the service, and does what its operator does. Each restore replaces the cluster with one of the next number.</summary>
+internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("bookkeeping-");
+    private readonly bool[] _runsNextBuild = new bool[nodes];
+    private HostCluster? _cluster;
+    private int _files;
+
+    public int Nodes => nodes;
+
+    public int ClusterNumber { get; private set; } = 1;
+
+    public HostCluster Cluster => _cluster ?? throw new InvalidOperationException("No cluster runs.");
+
+    public EntityClient Entities => Cluster.EntitiesOf(1);
+
+    private string Archive => _folder.CreateSubdirectory($"archive-{ClusterNumber}").FullName;
+
+    public async Task StartAsync()
+    {
+        await StartClusterAsync(restoreSettings: "");
+        await Cluster.UntilEntitiesAreCurrentAsync();
+    }
+
+    public async Task ChangeBuildAsync(int node)
+    {
+        await Cluster.KillAsync(node);
+        _runsNextBuild[node - 1] = !_runsNextBuild[node - 1];
+        await Cluster.StartAsync(node);
+    }
+
+    /// <summary>Splits one shard, or merges two if there are two.</summary>
+    public async Task ReshardAsync(bool merges)
+    {
+        var control = new ControlClient(await Cluster.ConnectAsync());
+        int shards = Assert.Single(await control.SpacesAsync()).Shards;
+        await HostCluster.UntilAsync(async () =>
+            (await (merges && shards > 1 ? control.MergeIntoAsync("entities", shards - 1) : control.SplitIntoAsync("entities", shards + 1))).IsSo);
+        await HostCluster.UntilAsync(async () => (await control.DescribeAsync("entities"))!.Handoffs.IsEmpty);
+    }
+
+    /// <summary>Runs <c>actorphysics outbox</c> until every shard has answered.</summary>
+    public async Task<string> OutboxAsync(params string[] arguments)
+    {
+        CliResult? result = null;
+        await Eventually.HoldsAsync(async () => (result = await Cluster.RunAsync(["outbox", .. arguments])).ExitCode == 0, () => $"{result}");
+        return result!.Output;
+    }
+
+    public async Task<Backup> BackUpAsync(bool toFile)
+    {
+        if (!toFile)
+        {
+            return new Backup(ClusterNumber, Archive, await Cluster.UntilArchivedAsync());
+        }
+
+        string file = NewPath();
+        await Cluster.SucceedsAsync("backup", file);
+        return new Backup(ClusterNumber, file, Time: null);
+    }
+
+    public async Task RestoreAsync(Backup backup)
+    {
+        await Cluster.UntilArchivedAsync();
+        await Cluster.DisposeAsync();
+        _cluster = null;
+        ClusterNumber++;
+        await StartClusterAsync(backup.Time is null ? await UnpackAsync(backup.Path) : SettingsToRestore(backup.Path, backup.Time));
+    }
+
+    public async Task<CliResult> ExportAsync(Backup backup, string type)
+    {
+        string[] time = backup.Time is null ? [] : ["--at", backup.Time];
+        CliResult export = await Cluster.RunAsync(["entities", "export", type, "--backup", backup.Path, .. time]);
+        Assert.Contains("entities exported", export.Errors, StringComparison.Ordinal);
+        return export;
+    }
+
+    public async Task<CliResult> ImportAsync(IEnumerable<string> lines)
+    {
+        string file = NewPath();
+        await File.WriteAllLinesAsync(file, lines);
+        return await Cluster.RunAsync("entities", "import", file, "--force");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _folder.Delete(recursive: true);
+    }
+
+    private async Task StartClusterAsync(string restoreSettings)
+    {
+        int number = ClusterNumber;
+        string settings = $$"""
+            archive { address = {{JsonSerializer.Serialize(Archive)}}, interval = 200 ms }
+            effects { min-backoff = 10 ms, max-backoff = 500 ms, max-attempts = 100000 }
+            group-defaults.members = [{{string.Join(", ", Enumerable.Range(1, nodes))}}]
+            config.auto-split = off
+            """;
+        _cluster = new HostCluster(host, nodes, settings)
+        {
+            Machines = (node, machines) => _ = _runsNextBuild[node - 1] ? Builds.Register<NextBuild>(machines) : Builds.Register<FirstBuild>(machines),
+            Effects = (_, effects) => provider.Serve(number, effects),
+            Overrides = _ => restoreSettings,
+        };
+        await _cluster.StartAsync();
+        await Entities.States<LedgerState>().ListAsync();
+    }
+
+    private async Task<string> UnpackAsync(string file)
+    {
+        string folder = NewPath();
+        CliResult restore = await CommandLine.RunAsync("restore", file, "--data", folder);
+        Assert.True(restore.ExitCode == 0, restore.ToString());
+        return await File.ReadAllTextAsync(Path.Combine(folder, "restore.conf"));
+    }
+
+    private string SettingsToRestore(string source, string time)
+    {
+        string id = host == Host.Akka ? ArchiveRestore.ClusterIdOf(new RestoreRequest(source, time, IsHeld: false, Archive, null)) : "specs";
+        return $"actorphysics.cluster {{ id = {id}, restore-from = {JsonSerializer.Serialize(source)}, restore-to = \"{time}\" }}";
+    }
+
+    private string NewPath() => Path.Combine(_folder.FullName, $"file-{++_files}");
+}
