@@ -11,13 +11,20 @@ internal sealed class Audit(Cluster cluster, MockProvider provider, Checklist ch
             "the invoices whose notice has expired are listed as failing, with the name of the missing step",
             Cast.Defaulters.Select(each => (each.Invoice, true)),
             async () => (await ReadFailuresAsync()).Select(each => (each.Id, each.Reason.Contains("NoticeExpired", StringComparison.Ordinal))));
-        await CheckStepsAsync("they wait, and all other invoices have ended", each => Cast.Defaulters.Contains(each) ? "FinalNotice" : each.LastStep);
+        await CheckStepsAsync(
+            "they wait, and all other invoices have ended",
+            Cast.UpToRollback,
+            each => Cast.Defaulters.Contains(each) ? "FinalNotice" : each.LastStep);
     }
 
+    public Task CheckDeploymentAsync() => CheckStepsAsync("the waiting invoices have gone on", Cast.UpToRollback, each => each.LastStep);
+
     /// <summary>Returns whether these checks and all earlier ones have passed.</summary>
-    public async Task<bool> CheckEndAsync()
+    public async Task<bool> CheckEndAsync(int repeatsBeforeRestore)
     {
-        await CheckStepsAsync($"each of the {Cast.All.Length} invoices has ended as planned", each => each.LastStep);
+        await CheckStepsAsync($"each of the {Cast.All.Length} invoices has ended as planned", Cast.All, each => each.LastStep);
+        int repeats = provider.Repeats.Count - repeatsBeforeRestore;
+        checks.Compare($"the restored cluster sent charges again under their first keys ({repeats} times)", [true], [repeats > 0]);
         await checks.CompareSoonAsync("no invoice is failing", [], ReadFailuresAsync);
         Dictionary<string, InvoiceState> invoices = await ReadInvoicesAsync();
         checks.Compare(
@@ -51,9 +58,9 @@ internal sealed class Audit(Cluster cluster, MockProvider provider, Checklist ch
         checks.Compare("it mailed each final notice once", Cast.Notified.Select(each => each.Id), provider.FinalNotices);
     }
 
-    private Task CheckStepsAsync(string claim, Func<Subscriber, string?> step) => checks.CompareSoonAsync(
+    private Task CheckStepsAsync(string claim, Subscriber[] subscribers, Func<Subscriber, string?> step) => checks.CompareSoonAsync(
         claim,
-        Cast.All.Select(each => (each.Invoice, step(each))),
+        subscribers.Select(each => (each.Invoice, step(each))),
         async () => (await ReadInvoicesAsync()).Select(each => (each.Key, each.Value.Step)));
 
     private async Task<Dictionary<string, InvoiceState>> ReadInvoicesAsync()

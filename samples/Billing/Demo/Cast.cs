@@ -32,7 +32,15 @@ internal static class Cast
     /// <summary>They subscribe during the rollback.</summary>
     public static readonly Subscriber[] Latecomers = [.. Paying("latecomer", 12), .. Defaulting("late-defaulter", 2)];
 
-    public static readonly Subscriber[] All = [.. Credited, .. Notified, .. Latecomers];
+    /// <summary>Their billing run is backed up and restored. It goes by the order of ids, so it reaches the hanging card early.</summary>
+    public static readonly Subscriber[] BackedUp = [.. Paying("backed-up", 49), new("backed-up-2-hanging", Cards.Hanging, "Paid")];
+
+    /// <summary>They begin a long trial after the backup. The restore loses them, so the second run has other batches than the first.</summary>
+    public static readonly string[] Lost = ["backed-up-3-lost", "backed-up-4-lost", "backed-up-5-lost"];
+
+    public static readonly Subscriber[] UpToRollback = [.. Credited, .. Notified, .. Latecomers];
+
+    public static readonly Subscriber[] All = [.. UpToRollback, .. BackedUp];
 
     private static IEnumerable<Subscriber> Paying(string name, int count)
     {

@@ -1,4 +1,7 @@
 using System.Text.Json;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Backup;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Samples.Billing.Demo;
@@ -16,9 +19,12 @@ internal sealed class Cluster : IDisposable
     private readonly string[] _webAddresses = FindAddresses(Nodes.Length);
     private readonly ChildProcesses _processes;
     private readonly RetryingClient _http;
+    private readonly string _folder;
+    private bool _isRestored;
 
     public Cluster(string folder, CancellationToken cancellation)
     {
+        _folder = folder;
         _http = new RetryingClient(cancellation);
         _processes = new ChildProcesses(folder);
         _processes.Environment["DOTNET_STARTUP_HOOKS"] = typeof(StartupHook).Assembly.Location;
@@ -28,6 +34,8 @@ internal sealed class Cluster : IDisposable
     }
 
     public string ProviderUrl { get; } = $"http://{FindAddresses(1)[0]}/";
+
+    private string BackupPath => Path.Combine(_folder, "billing.backup");
 
     public string UrlOf(int node) => $"http://{_webAddresses[node - 1]}";
 
@@ -45,6 +53,30 @@ internal sealed class Cluster : IDisposable
         }
     }
 
+    /// <summary>Does what <c>actorphysics backup</c> does.</summary>
+    public async Task BackUpAsync(CancellationToken cancellation)
+    {
+        var patience = TimeSpan.FromMinutes(1);
+        var options = new ClientOptions
+        {
+            Nodes = [.. _clientAddresses.Select(NodeAddress.Parse)],
+            ConnectTimeout = patience,
+            RequestTimeout = patience,
+        };
+        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options, cancellation);
+        await BackupFile.SaveAsync(BackupPath, file => new BackupClient(client).WriteAsync(file, progress: null, cancellation));
+    }
+
+    /// <summary>Unpacks the backup once, as <c>actorphysics restore</c> does, and starts each node on empty storage with its own copy.</summary>
+    public Task RestoreAsync(string build)
+    {
+        string unpacked = Path.Combine(_folder, "unpacked");
+        BackupFile.Restore(BackupPath, unpacked);
+        Array.ForEach(Nodes, node => CopyFolder(unpacked, RestoreFolderOf(node)));
+        _isRestored = true;
+        return StartAllAsync(build);
+    }
+
     public Task PostAsync(string path, object? body = null) => SendAsync(HttpMethod.Post, path, body);
 
     public async Task<T> GetAsync<T>(string path) =>
@@ -57,6 +89,22 @@ internal sealed class Cluster : IDisposable
     }
 
     private static string[] FindAddresses(int count) => [.. LoopbackPorts.Find(count).Select(port => $"127.0.0.1:{port}")];
+
+    private static void CopyFolder(string source, string target)
+    {
+        foreach (string file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
+        {
+            string copy = Path.Combine(target, Path.GetRelativePath(source, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+    }
+
+    private string RestoreFolderOf(int node) => Path.Combine(_folder, $"unpacked-{node}");
+
+    private string[] StorageOptionsOf(int node) => _isRestored
+        ? [$"--Physics:DataDirectory=restored-node-{node}", $"--Physics:RestoreFrom={RestoreFolderOf(node)}"]
+        : [$"--Physics:DataDirectory=node-{node}"];
 
     private async Task<string> SendAsync(HttpMethod method, string path, object? body) =>
         await _http.SendAsync(method, () => UrlOf(Nodes[Random.Shared.Next(Nodes.Length)]) + path, body)
@@ -71,7 +119,7 @@ internal sealed class Cluster : IDisposable
             $"--urls={UrlOf(node)}",
             $"--Physics:NodeId={node}",
             $"--Physics:ClientAddress={_clientAddresses[node - 1]}",
-            $"--Physics:DataDirectory=node-{node}",
+            .. StorageOptionsOf(node),
             .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
             $"--Billing:Provider={ProviderUrl}",
             "--Billing:Day=00:00:00.4",

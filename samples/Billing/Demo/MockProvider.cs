@@ -15,15 +15,22 @@ internal sealed class MockProvider(Cluster cluster)
     private readonly ConcurrentDictionary<string, NewCharge> _charges = new();
     private readonly ConcurrentDictionary<string, NewRefund> _refunds = new();
     private readonly ConcurrentDictionary<string, Mail> _mails = new();
+    private readonly ConcurrentQueue<NewCharge> _repeats = new();
+    private readonly TaskCompletionSource _mayAnswer = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _hasSettledSlowCharges;
 
     public IEnumerable<NewCharge> Charges => _charges.Values;
+
+    /// <summary>The requests that came under a known key, and so charged nothing.</summary>
+    public IReadOnlyCollection<NewCharge> Repeats => _repeats;
 
     public IEnumerable<NewRefund> Refunds => _refunds.Values;
 
     public IEnumerable<string> FinalNotices => _mails.Values.Where(mail => mail.Subject == "Final notice").Select(mail => mail.Customer);
 
     public void SettleSlowCharges() => _hasSettledSlowCharges = true;
+
+    public void AnswerHangingCharges() => _mayAnswer.SetResult();
 
     public async Task<WebApplication> StartAsync()
     {
@@ -45,7 +52,18 @@ internal sealed class MockProvider(Cluster cluster)
 
     private async Task<ChargeReport> ChargeAsync([FromHeader(Name = Key)] string key, NewCharge charge)
     {
-        Task webhooks = _charges.TryAdd(key, charge) ? SendWebhooksAsync(charge) : Task.CompletedTask;
+        bool isNew = _charges.TryAdd(key, charge);
+        if (!isNew)
+        {
+            _repeats.Enqueue(charge);
+        }
+
+        if (charge.Card == Cards.Hanging)
+        {
+            await _mayAnswer.Task;
+        }
+
+        Task webhooks = isNew ? SendWebhooksAsync(charge) : Task.CompletedTask;
         if (charge.Card == Cards.WebhookBeforeReply)
         {
             await webhooks;

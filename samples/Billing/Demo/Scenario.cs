@@ -2,10 +2,10 @@ using ActorPhysics.Entities.Jobs;
 
 namespace ActorPhysics.Samples.Billing.Demo;
 
-/// <summary>Bills three groups of customers through a deployment, its rollback and a second deployment.</summary>
+/// <summary>Bills four groups of customers through a deployment, its rollback, a second deployment and a restore.</summary>
 internal sealed class Scenario(Cluster cluster, MockProvider provider, CancellationToken cancellation)
 {
-    // The first jobs are slow, so that the kills fall into them.
+    // Some jobs are slow, so that the kills and the backup fall into them.
     private const int SlowRatePerSecond = 10;
 
     private readonly Audit _audit = new(cluster, provider, new Checklist(cancellation));
@@ -37,7 +37,16 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
 
         Console.WriteLine("Deploying the next build again.");
         await cluster.RollOutAsync(Cluster.NextBuild);
-        return await _audit.CheckEndAsync();
+        await _audit.CheckDeploymentAsync();
+
+        Console.WriteLine("Taking a backup in the middle of a billing run, which then charges the other cards.");
+        await BackUpDuringRunAsync();
+
+        Console.WriteLine("Killing all nodes, and restoring the backup on empty disks.");
+        cluster.KillAll();
+        int repeatsBeforeRestore = provider.Repeats.Count;
+        await cluster.RestoreAsync(Cluster.NextBuild);
+        return await _audit.CheckEndAsync(repeatsBeforeRestore);
     }
 
     private Task SubscribeAsync(Subscriber[] subscribers) => Parallel.ForEachAsync(subscribers, cancellation, async (each, _) =>
@@ -57,6 +66,20 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
         await UntilAsync(() => provider.Charges.Any(charge => charge.Card == Cast.Voided.Card));
         await cluster.PostAsync($"/invoices/{Cast.Voided.Invoice}/void");
         provider.SettleSlowCharges();
+    }
+
+    private async Task BackUpDuringRunAsync()
+    {
+        await SubscribeAsync(Cast.BackedUp);
+        await BillAsync("backed-up", SlowRatePerSecond);
+
+        // The hanging charge keeps the billing unfinished, however long the backup takes.
+        await UntilAsync(() => provider.Charges.Any(charge => charge.Card == Cards.Hanging));
+        await cluster.BackUpAsync(cancellation);
+        provider.AnswerHangingCharges();
+        await Task.WhenAll(Cast.Lost.Select(id =>
+            cluster.PostAsync($"/customers/{id}", new Subscribe(id, $"{id}@example.com", "NL", Cast.Plan, Cards.Good, TrialDays: 180))));
+        await UntilAsync(() => Cast.BackedUp.All(each => provider.Charges.Any(charge => Invoice.IdIn(charge.Reference) == each.Invoice)));
     }
 
     private Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
