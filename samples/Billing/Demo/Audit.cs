@@ -9,12 +9,12 @@ internal sealed class Audit(Cluster cluster, MockProvider provider, Checklist ch
     {
         await checks.CompareSoonAsync(
             "the invoices whose notice has expired are listed as failing, with the name of the missing step",
-            Cast.Defaulters.Select(each => (each.Invoice, true)),
+            Cast.Expired.Select(each => (each.Invoice, true)),
             async () => (await ReadFailuresAsync()).Select(each => (each.Id, each.Reason.Contains("NoticeExpired", StringComparison.Ordinal))));
         await CheckStepsAsync(
             "they wait, and all other invoices have ended",
             Cast.UpToRollback,
-            each => Cast.Defaulters.Contains(each) ? "FinalNotice" : each.LastStep);
+            each => Cast.Expired.Contains(each) ? "FinalNotice" : each.LastStep);
     }
 
     public Task CheckDeploymentAsync() => CheckStepsAsync("the waiting invoices have gone on", Cast.UpToRollback, each => each.LastStep);

@@ -26,8 +26,11 @@ internal static class Cast
     /// <summary>They subscribe before the credit is given.</summary>
     public static readonly Subscriber[] Credited = [.. Paying("credited", 60), Voided];
 
+    /// <summary>Their final notices expire during the rollback.</summary>
+    public static readonly Subscriber[] Expired = [.. Defaulters, NewCard];
+
     /// <summary>They get a final notice from the next build.</summary>
-    public static readonly Subscriber[] Notified = [.. Defaulters, NewCard, Transfer];
+    public static readonly Subscriber[] Notified = [.. Expired, Transfer];
 
     /// <summary>They subscribe during the rollback.</summary>
     public static readonly Subscriber[] Latecomers = [.. Paying("latecomer", 12), .. Defaulting("late-defaulter", 2)];

@@ -29,11 +29,12 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
         Console.WriteLine("Killing all nodes, and rolling back to the first build.");
         cluster.KillAll();
         await cluster.StartAllAsync(Cluster.FirstBuild);
-        await cluster.PostAsync($"/customers/{Cast.NewCard.Id}/card", new ReplaceCard(Cards.Good));
         await cluster.PostAsync($"/invoices/{Cast.Transfer.Invoice}/transfer");
         await SubscribeAsync(Cast.Latecomers);
         await BillAsync("latecomers");
         await _audit.CheckRollbackAsync();
+        await cluster.PostAsync($"/customers/{Cast.NewCard.Id}/card", new ReplaceCard(Cards.Good));
+        await UntilAsync(async () => (await cluster.GetAsync<InvoiceState>($"/invoices/{Cast.NewCard.Invoice}")).Card == Cards.Good);
 
         Console.WriteLine("Deploying the next build again.");
         await cluster.RollOutAsync(Cluster.NextBuild);

@@ -10,5 +10,6 @@ public sealed partial class Invoice
     }
 
     // The first build lacks this method. So after a rollback, an invoice whose notice expires waits for this build to return.
-    private Step NoticeExpired() => GoTo(WrittenOff);
+    // It may get a new card or be voided meanwhile.
+    private Step NoticeExpired() => GoTo(HasChanged() ? Decide : WrittenOff);
 }
