@@ -108,6 +108,18 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         log("audit");
         await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(true));
         await _inspector.UntilAtRestAsync();
+        await JudgeAsync();
+        if (await new Settlement(site, _clients, _inspector).RunAsync())
+        {
+            log("settled");
+            await JudgeAsync();
+        }
+
+        await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(false));
+    }
+
+    private async Task JudgeAsync()
+    {
         string reports = await _inspector.ReadReportsAsync();
         var evidence = new Evidence
         {
@@ -124,6 +136,5 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         string[] violations = [.. Judge.FindViolations(evidence).Except(_violations, StringComparer.Ordinal)];
         Array.ForEach(violations, violation => log($"VIOLATION: {violation}"));
         _violations.AddRange(violations);
-        await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(false));
     }
 }

@@ -11,7 +11,10 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
 /// <param name="Cluster">The number of the cluster that it was taken of.</param>
 /// <param name="Time">The time in an archive; null for a backup file.</param>
-internal sealed record Backup(int Cluster, string Path, string? Time);
+internal sealed record Backup(int Cluster, string Path, string? Time)
+{
+    public string[] ToOptions() => Time is null ? ["--backup", Path] : ["--backup", Path, "--at", Time];
+}
 
 /// <summary>Runs the service, and does what its operator does. Each restore replaces the cluster with one of the next number.</summary>
 internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisposable
@@ -19,6 +22,7 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("bookkeeping-");
     private readonly bool[] _runsNextBuild = new bool[nodes];
     private HostCluster? _cluster;
+    private Backup? _source;
     private int _files;
 
     public int Nodes => nodes;
@@ -79,14 +83,14 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
         await Cluster.UntilArchivedAsync();
         await Cluster.DisposeAsync();
         _cluster = null;
+        _source = backup;
         ClusterNumber++;
         await StartClusterAsync(backup.Time is null ? await UnpackAsync(backup.Path) : SettingsToRestore(backup.Path, backup.Time));
     }
 
     public async Task<CliResult> ExportAsync(Backup backup, string type)
     {
-        string[] time = backup.Time is null ? [] : ["--at", backup.Time];
-        CliResult export = await Cluster.RunAsync(["entities", "export", type, "--backup", backup.Path, .. time]);
+        CliResult export = await Cluster.RunAsync(["entities", "export", type, .. backup.ToOptions()]);
         Assert.Contains("entities exported", export.Errors, StringComparison.Ordinal);
         return export;
     }
@@ -96,6 +100,19 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
         string file = NewPath();
         await File.WriteAllLinesAsync(file, lines);
         return await Cluster.RunAsync("entities", "import", file, "--force");
+    }
+
+    /// <summary>Gives an entity that the last restore has erased again the state that it had in the backup, if it had one.</summary>
+    public async Task BringBackErasedAsync(string type, string id)
+    {
+        CliResult past = await Cluster.RunAsync(["entities", "get", type, id, "--with-erased", .. _source!.ToOptions()]);
+        if (past.ExitCode != 0)
+        {
+            Assert.Contains($"there was no {type}/{id}", past.Errors, StringComparison.Ordinal);
+            return;
+        }
+
+        await Cluster.SucceedsAsync("entities", "put", type, id, past.Output, "--with-erased");
     }
 
     public async ValueTask DisposeAsync()
@@ -115,7 +132,8 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
             """;
         _cluster = new HostCluster(host, nodes, settings)
         {
-            Machines = (node, machines) => _ = _runsNextBuild[node - 1] ? Builds.Register<NextBuild>(machines) : Builds.Register<FirstBuild>(machines),
+            Machines = (node, machines) =>
+                _ = _runsNextBuild[node - 1] ? Builds.Register<NextBuild>(machines) : Builds.Register<FirstBuild>(machines),
             Effects = (_, effects) => provider.Serve(number, effects),
             Overrides = _ => restoreSettings,
         };

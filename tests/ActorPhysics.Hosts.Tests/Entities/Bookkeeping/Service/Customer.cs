@@ -26,8 +26,6 @@ public sealed class CustomerState
     public List<string> Coins { get; set; } = [];
 
     public int Bills { get; set; }
-
-    public int Payments { get; set; }
 }
 
 /// <summary>Has a name that an erasure must remove, and coins that it must keep.</summary>
@@ -58,11 +56,7 @@ public sealed partial class Customer : Entity<CustomerState>
         }
     }
 
-    public void Handle(Answer<Charge, string> answer)
-    {
-        State.Payments++;
-        Send<Ledger>(Ledger.Main, Book.Of(answer));
-    }
+    public void Handle(Answer<Charge, string> answer) => Send<Ledger>(Ledger.Main, Book.Of(answer));
 
     public void Handle(Forget forget)
     {

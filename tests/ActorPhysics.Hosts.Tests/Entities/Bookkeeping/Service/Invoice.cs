@@ -21,7 +21,7 @@ public sealed class InvoiceState : ProcessState
     public int Payments { get; set; }
 }
 
-/// <summary>A process with each kind of wait. It charges its first instalment when that is approved or due, and the others when they are due.</summary>
+/// <summary>A process with each kind of wait. It charges each instalment when that is due, and the first one sooner if it is approved.</summary>
 public sealed class Invoice<TBuild> : Process<InvoiceState>
     where TBuild : IBuild
 {

@@ -23,8 +23,6 @@ public sealed class OfficeState
     public StartRunAtNextTick? AtNextTick { get; set; }
 
     public int Fees { get; set; }
-
-    public int Payments { get; set; }
 }
 
 /// <summary>Charges a fee at each time of the schedule, and starts billing runs from a timer or from the schedule.</summary>
@@ -64,11 +62,7 @@ public sealed class Office : Entity<OfficeState>
         }
     }
 
-    public void Handle(Answer<Charge, string> answer)
-    {
-        State.Payments++;
-        Send<Ledger>(Ledger.Main, Book.Of(answer));
-    }
+    public void Handle(Answer<Charge, string> answer) => Send<Ledger>(Ledger.Main, Book.Of(answer));
 }
 
 public sealed class BillingRun : BulkJob<CustomerState, BillCustomer>

@@ -9,8 +9,6 @@ public sealed record Renew(int Number, Subscribe Terms);
 public sealed class SubscriptionState
 {
     public int RenewalsLeft { get; set; }
-
-    public int Payments { get; set; }
 }
 
 /// <summary>Charges from a chain of timers.</summary>
@@ -31,11 +29,7 @@ public sealed class Subscription<TBuild> : Entity<SubscriptionState>
         PlanRenewalAfter(renew.Number, renew.Terms);
     }
 
-    public void Handle(Answer<Charge, string> answer)
-    {
-        State.Payments++;
-        Send<Ledger>(Ledger.Main, Book.Of(answer));
-    }
+    public void Handle(Answer<Charge, string> answer) => Send<Ledger>(Ledger.Main, Book.Of(answer));
 
     private void PlanRenewalAfter(int number, Subscribe terms)
     {
