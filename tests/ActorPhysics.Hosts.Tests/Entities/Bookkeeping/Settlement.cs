@@ -16,7 +16,7 @@ internal sealed class Settlement(Site site, Clients clients, Inspector inspector
             return false;
         }
 
-        string[] unfinished = [.. clients.Erased.Where(id => letters.Any(letter => letter.Queue == Erasures && letter.Owner == $"customer/{id}"))];
+        string[] unfinished = [.. clients.Erased.Where(id => letters.Any(letter => letter.Queue == Erasures && letter.Owner == $"'customer/{id}'"))];
         foreach (string customer in unfinished)
         {
             await site.BringBackErasedAsync("customer", customer);
@@ -38,9 +38,11 @@ internal sealed class Settlement(Site site, Clients clients, Inspector inspector
         return true;
     }
 
+    /// <summary>Leaves out the notices of the schedule, whose times change with each build.</summary>
     private async Task<DeadLetter[]> ReadDeadLettersAsync() =>
     [
         .. from letter in JsonNode.Parse(await site.OutboxAsync("--dead", "--json"))!["effects"]!.AsArray()
+           where !$"{letter["reason"]}".Contains("The times went from", StringComparison.Ordinal)
            select new DeadLetter($"{letter["id"]}", $"{letter["queue"]}", $"{letter["owner"]}", $"{letter["reason"]}"),
     ];
 
