@@ -206,6 +206,26 @@ public sealed class EntityMachineTests
         Assert.Equal(Bytes("[1]"), Assert.Single(Feed(High, afterClock: 0)).Event.Data);
     }
 
+    [Theory]
+    [InlineData(2, 1, false)]
+    [InlineData(2, 50, true)]
+    [InlineData(50_000, 50, false)]
+    [InlineData(0, 0, false)]
+    [InlineData(0, 1, true)]
+    public void Under_a_quota_a_deletion_may_add_little_more_than_it_frees(int stateBytes, int items, bool isHeldBack)
+    {
+        var note = new Message { Name = "Closed" };
+        Outcome[] deletions =
+        [
+            new() { Deleted = true, Events = { Enumerable.Repeat(note, items) } },
+            new() { Deleted = true, Sends = { Enumerable.Repeat(new Send { Entity = Bytes(Low), Message = note }, items) } },
+            new() { Deleted = true, Timers = { Enumerable.Repeat(new TimerRow { Message = note }, items) } },
+            new() { Deleted = true, Origin = new() { Receipt = Bytes("k1") }, Reply = new() { Json = Bytes(new string('1', 300 * items)) } },
+        ];
+
+        Assert.All(deletions, outcome => Assert.Equal(isHeldBack, Backpressure.MayGrow(outcome, stateBytes)));
+    }
+
     [Fact]
     public void Under_a_quota_an_entity_may_shrink_or_be_deleted()
     {

@@ -5,6 +5,12 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Says which outcomes wait for room. docs/design/scheduler.md shows why some work can always run.</summary>
 internal static class Backpressure
 {
+    // About what an event, a message, a timer or a stored reply takes beside its own bytes.
+    private const int RowBytes = 220;
+
+    // Lets a small entity record its end and tell a few others.
+    private const int DeletionAllowanceBytes = 2048;
+
     /// <summary>The first full queue that the commit adds to. A message may always send messages, or a cycle of them could wait for itself.</summary>
     public static string? FullQueueOf(Commit commit, IReadOnlyList<string> full) => commit.Outcomes
         .SelectMany(outcome => outcome.Sends.Where(send => !send.HasCancel && !(send.HasEntity && IsMessage(outcome))))
@@ -23,8 +29,20 @@ internal static class Backpressure
         }
 
         bool takesReceipt = outcome is { Origin.Receipt.IsEmpty: false, Reply: not null };
-        return !outcome.Deleted && (growsState || sends > 0 || takesReceipt || outcome.Timers.Any(timer => timer.Message is not null));
+        if (outcome.Deleted)
+        {
+            // An entity that does not exist frees nothing, and could be deleted again and again.
+            return BytesAddedBy(outcome, takesReceipt) > (stateBytes == 0 ? 0 : stateBytes + DeletionAllowanceBytes);
+        }
+
+        return growsState || sends > 0 || takesReceipt || outcome.Timers.Any(timer => timer.Message is not null);
     }
+
+    private static int BytesAddedBy(Outcome deletion, bool takesReceipt) =>
+        deletion.Events.Sum(each => RowBytes + each.CalculateSize())
+        + deletion.Sends.Where(send => !send.HasCancel).Sum(send => (RowBytes * (1 + send.Questions.Count)) + send.CalculateSize())
+        + deletion.Timers.Where(timer => timer.Message is not null).Sum(timer => RowBytes + timer.CalculateSize())
+        + (takesReceipt && deletion.Reply.Json.Length > RowBytes ? deletion.Reply.Json.Length : 0);
 
     private static bool IsMessage(Outcome outcome) => outcome.Origin is { Caller: 0, Receipt.Span: [(byte)'m', ..] };
 }
