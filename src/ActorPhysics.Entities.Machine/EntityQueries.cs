@@ -90,8 +90,8 @@ internal static class EntityQueries
     private static Catalog Count(EntityTables tables, ulong now)
     {
         Catalog catalog = tables.Catalog.Clone();
-        StoreCursor due = tables.DueTimers.From(tables.DueTimers.Earliest);
-        for (int left = MaxDueTimersCounted; left > 0 && due.MoveNext() && EntityKeys.TimeOf(due.Key) <= now; left--)
+        StoreCursor due = tables.DueTimers.Through(now);
+        for (int left = MaxDueTimersCounted; left > 0 && due.MoveNext(); left--)
         {
             catalog.Rows.First(type => type.Name.Span.SequenceEqual(EntityRequests.TypeOf(EntityKeys.EntityOf(due.Key)))).FiredTimers++;
         }

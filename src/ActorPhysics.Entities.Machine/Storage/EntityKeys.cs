@@ -95,6 +95,9 @@ internal static class EntityKeys
         return rest.IndexOf((byte)0) is var end and >= 0 ? rest[..end] : rest;
     }
 
+    /// <summary>The first key after all that differ from this one only in what follows its entity.</summary>
+    public static byte[] AfterEntity(ReadOnlySpan<byte> key) => [.. key[..EntityOffsets[key[0]](key)], .. EntityOf(key), 1];
+
     private static byte[] Join(ReadOnlySpan<byte> head, ReadOnlySpan<byte> beforeZero, ReadOnlySpan<byte> afterZero)
     {
         byte[] key = new byte[head.Length + beforeZero.Length + 1 + afterZero.Length];

@@ -25,6 +25,9 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
 
     public StoreCursor From(ulong time) => store.Scan(EntityKeys.Timed(table, time), [(byte)(table + 1)]);
 
+    /// <summary>The keys up to a time, which is not the greatest.</summary>
+    public StoreCursor Through(ulong time) => store.Scan(EntityKeys.Timed(table, Math.Min(Earliest, time)), EntityKeys.Timed(table, time + 1));
+
     /// <summary>Deletes and returns the first keys up to a time.</summary>
     public IReadOnlyList<byte[]> TakeThrough(ulong time, int limit) => Earliest > time ? [] : Take(time, limit);
 
@@ -38,7 +41,8 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
 
     /// <summary>Deletes and returns keys from the front.</summary>
     /// <param name="takes">It may look keys up, but must not scan.</param>
-    public List<byte[]> TakeWhile(Func<StoreCursor, bool> takes)
+    /// <param name="latest">No later key is taken, so the scan may end among the hidden rows beyond it.</param>
+    public List<byte[]> TakeWhile(Func<StoreCursor, bool> takes, ulong latest = ulong.MaxValue)
     {
         List<byte[]> taken = new(_lastTaken);
         List<int> valueBytes = new(_lastTaken);
@@ -62,9 +66,14 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
         // Returns whether the cursor stands at a row that stays.
         bool Collect()
         {
-            while (cursor.MoveNext())
+            while (cursor.MoveNextOrPause())
             {
-                if (!takes(cursor))
+                if (cursor.IsPaused && EntityKeys.TimeOf(cursor.Key) <= latest)
+                {
+                    continue;
+                }
+
+                if (cursor.IsPaused || !takes(cursor))
                 {
                     return true;
                 }
@@ -77,5 +86,5 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
         }
     }
 
-    private List<byte[]> Take(ulong time, int limit) => TakeWhile(row => EntityKeys.TimeOf(row.Key) <= time && limit-- > 0);
+    private List<byte[]> Take(ulong time, int limit) => TakeWhile(row => EntityKeys.TimeOf(row.Key) <= time && limit-- > 0, latest: time);
 }

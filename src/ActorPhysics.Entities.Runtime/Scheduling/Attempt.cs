@@ -90,6 +90,9 @@ internal sealed record AttemptResult(Settlement Settlement, DeliveryOutcome Outc
     /// <summary>The item has to wait through no fault of its own, so the attempt does not count.</summary>
     public bool IsPostponed { get; private init; }
 
+    /// <summary>Whether a postponed item only lets other work come between, and needs no pause.</summary>
+    public bool GoesOnAtOnce { get; init; }
+
     public static AttemptResult Done() => new(new Settlement(), DeliveryOutcome.Delivered);
 
     public static AttemptResult Failed(string reason) => new(new Settlement { Kind = SettlementKind.Retry, Reason = reason }, DeliveryOutcome.Failed);

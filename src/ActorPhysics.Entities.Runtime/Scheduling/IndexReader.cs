@@ -17,7 +17,12 @@ internal sealed class IndexReader(string queue, LaneState state)
     // Where the next page begins. Null if no key follows the page.
     private byte[]? _from = OwedKeys.IndexPrefix(queue, state);
 
-    /// <summary>The first key that was not taken yet; null if there is none. Its row may have been deleted since.</summary>
+    /// <summary>Whether it has stopped among the rows that a split or merge hides, and reads no more until <see cref="Resume"/>.</summary>
+    public bool IsPaused { get; private set; }
+
+    public void Resume() => IsPaused = false;
+
+    /// <summary>The first key that was not taken yet; null if none is at hand. Its row may have been deleted since.</summary>
     public byte[]? Peek(EntityTables tables)
     {
         if (tables.Lanes.TakeLowestAdded(queue, state) is { } added)
@@ -25,7 +30,7 @@ internal sealed class IndexReader(string queue, LaneState state)
             GoBackTo(added);
         }
 
-        if (_page.Count == 0 && _from is not null)
+        if (_page.Count == 0 && _from is not null && !IsPaused)
         {
             ReadPage(tables, _from);
         }
@@ -50,11 +55,17 @@ internal sealed class IndexReader(string queue, LaneState state)
     private void ReadPage(EntityTables tables, byte[] from)
     {
         StoreCursor cursor = tables.Store.Scan(from, OwedKeys.IndexEnd(queue, state));
-        while (_page.Count < PageKeys && cursor.MoveNext())
+        while (_page.Count < PageKeys && cursor.MoveNextOrPause())
         {
+            if (cursor.IsPaused)
+            {
+                IsPaused = true;
+                break;
+            }
+
             _page.Enqueue(cursor.Key.ToArray());
         }
 
-        _from = _page.Count == PageKeys ? [.. cursor.Key, 0] : null;
+        _from = _page.Count == PageKeys || IsPaused ? [.. cursor.Key, 0] : null;
     }
 }

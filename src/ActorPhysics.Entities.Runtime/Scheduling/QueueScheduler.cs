@@ -18,6 +18,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
 
     private readonly Throttle _throttle = new(name, policies);
     private readonly Dictionary<ByteString, Attempt> _claims = [];
+    private readonly ExpiryChecks _expiries = new();
 
     // By LaneState.
     private IndexReader[] _readers = CreateReaders(name);
@@ -32,6 +33,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     /// <inheritdoc cref="Scheduler.Plan"/>
     public MonotonicTime Plan(ShardView view, List<Attempt> begun)
     {
+        Array.ForEach(_readers, static reader => reader.Resume());
         while (_unsettled < MaxUnsettled && Peek(view, LaneState.Ending) is { } ending)
         {
             Claim(ending, LaneState.Ending);
@@ -40,6 +42,11 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
 
         Slow?.FreeSlots(view);
         MonotonicTime wake = view.Paused.Contains(name) ? MonotonicTime.Never : Begin(view, begun);
+        if (Array.Exists(_readers, static reader => reader.IsPaused))
+        {
+            wake = MonotonicTime.Min(wake, view.Now + TimeSpan.FromMilliseconds(1));
+        }
+
         return MonotonicTime.Min(wake, Slow?.NextCheck(view) ?? MonotonicTime.Never);
     }
 
@@ -56,6 +63,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         }
 
         attempt.Stage = AttemptStage.Ended;
+        _expiries.End(attempt);
         _unsettled++;
     }
 
@@ -110,7 +118,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     }
 
     private AttemptResult? ShortcutOf(ShardView view, Attempt attempt) =>
-        Slow?.IsHanging(attempt.Item.Call.Key) == true ? AttemptResult.Postponed() : Shortcuts.Find(view, attempt);
+        Slow?.IsHanging(attempt.Item.Call.Key) == true ? AttemptResult.Postponed() : Shortcuts.Find(view, attempt, _expiries);
 
     private (Attempt Attempt, LaneState State)? PeekInTurn(ShardView view)
     {

@@ -128,7 +128,7 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
             return attempt.Policy.PauseAfter(attempt.Item.Attempts + 1, result.RetryAfter, _random);
         }
 
-        if (result.RetryAfter > TimeSpan.Zero)
+        if (result.RetryAfter > TimeSpan.Zero || result.GoesOnAtOnce)
         {
             return result.RetryAfter;
         }

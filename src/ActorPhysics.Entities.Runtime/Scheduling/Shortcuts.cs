@@ -10,7 +10,7 @@ namespace ActorPhysics.Entities.Runtime;
 internal static class Shortcuts
 {
     /// <summary>Null if the attempt must be made.</summary>
-    public static AttemptResult? Find(ShardView view, Attempt attempt)
+    public static AttemptResult? Find(ShardView view, Attempt attempt, ExpiryChecks expiries)
     {
         OwedItem item = attempt.Item;
 
@@ -35,7 +35,7 @@ internal static class Shortcuts
             return AttemptResult.Done();
         }
 
-        return firing.Timer == HandlerContext.Expiry && !item.IsUnordered ? HoldBackExpiry(view.Tables, attempt) : null;
+        return firing.Timer == HandlerContext.Expiry && !item.IsUnordered ? expiries.HoldBack(view.Tables, attempt) : null;
     }
 
     public static AttemptResult EndOf(Attempt attempt, Ending ending)
@@ -68,17 +68,5 @@ internal static class Shortcuts
         ServiceAnswer answer = ServiceAnswers.Encode(result with { Status = last.Status, Answer = last.Answer, Error = last.Error });
         answer.IsCancelled = plain.IsCancelled;
         return answer;
-    }
-
-    /// <summary>An expiry would erase the state that a dead timer needs once it is requeued, and any timer that was due by its own time.</summary>
-    private static AttemptResult? HoldBackExpiry(EntityTables tables, Attempt expiry)
-    {
-        List<TimerRow> others = TimerRows.ReadAll(tables, expiry.Owner).FindAll(timer => timer.Name != HandlerContext.Expiry);
-        if (others.Exists(timer => !timer.IsDead && timer.Due <= expiry.Item.Call.NotBefore))
-        {
-            return AttemptResult.Postponed(SettlementKind.Early);
-        }
-
-        return others.Exists(timer => timer.IsDead) ? AttemptResult.Postponed(SettlementKind.Blocked) : null;
     }
 }

@@ -54,7 +54,7 @@ internal sealed class EventFeed(EntityClient entities, EntityType type)
         {
             Encode = static request => EntityRequests.Encode(new EntityRequest { Feed = request, ReadsEvents = request.ReadFeed is not null }),
         };
-        var reader = new FeedReader(source, new ReadFeed { Tag = type.Prefix }, after, isLive: waits)
+        var reader = new FeedReader(source, new ReadFeed { Tag = type.Prefix, TakesShortPage = true }, after, isLive: waits)
         {
             Check = ChecksHistory ? new EventFeedCheck(source, type.Prefix) : null,
         };

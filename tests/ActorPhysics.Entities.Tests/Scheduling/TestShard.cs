@@ -151,13 +151,15 @@ internal sealed class TestShard : INodeCapacity
     }
 
     /// <summary>Settles what has ended, and returns the attempts that begin.</summary>
-    public List<Attempt> Plan()
+    /// <param name="afterStep">Is called after each turn of the scheduler.</param>
+    public List<Attempt> Plan(Action? afterStep = null)
     {
         List<Attempt> begun = [];
         while (true)
         {
             var now = MonotonicTime.FromMilliseconds((long)_elapsedMs);
             Scheduler.Plan(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { Pressure = Pressure }, begun);
+            afterStep?.Invoke();
             if (Scheduler.TakeSettlements(MaxCommandBytes) is not { } settlements)
             {
                 return begun;

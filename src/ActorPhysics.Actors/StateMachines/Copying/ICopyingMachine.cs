@@ -26,6 +26,9 @@ internal interface IRowLayout
     /// <summary>The key of the space that a moving row belongs to.</summary>
     ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> key);
 
+    /// <summary>A key after this moving row's, such that all rows between the two have the same owner.</summary>
+    byte[] EndOfRun(ReadOnlySpan<byte> key);
+
     bool IsCounted(byte table);
 
     /// <param name="encoded">Empty for the counts of no rows.</param>

@@ -116,8 +116,21 @@ internal static class EventRows
         StoreCursor cursor = tables.Store.Scan(
             EntityKeys.After(FeedKeyOf(type, read.AfterClock, read.AfterGroup)),
             EntityKeys.After(FeedKeyOf(type, read.ThroughClock, ulong.MaxValue)));
-        for (int bytes = 0; !reply.HasMore && cursor.MoveNext();)
+        for (int bytes = 0; !reply.HasMore && cursor.MoveNextOrPause();)
         {
+            if (cursor.IsPaused)
+            {
+                // After a merge, events may share a clock, so a page ends only between two clocks.
+                ulong passed = BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[PositionAt..]) - 1;
+                if (read.TakesShortPage && passed > (reply.Entries.LastOrDefault()?.Clock ?? read.AfterClock))
+                {
+                    reply.PassedClock = passed;
+                    break;
+                }
+
+                continue;
+            }
+
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
             long number = BinaryPrimitives.ReadInt64BigEndian(cursor.Value);
             if (entity.StartsWith(type) && !(isErasing && number <= HeadOf(tables, entity).ErasedThrough)

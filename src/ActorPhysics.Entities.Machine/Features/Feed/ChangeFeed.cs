@@ -61,7 +61,7 @@ internal static class ChangeFeed
         StoreCursor cursor = tables.Store.Scan(
             EntityKeys.After(EntityKeys.Feed(read.AfterClock, read.AfterGroup, [])), EntityKeys.After(EntityKeys.Feed(read.ThroughClock, ulong.MaxValue, [])));
         ulong lastClock = 0;
-        for (int bytes = 0, rows = 0; !reply.HasMore && cursor.MoveNext(); rows++, lastClock = EntityKeys.TimeOf(cursor.Key))
+        for (int bytes = 0, rows = 0; !reply.HasMore && cursor.MoveNextOrPause(); rows++, lastClock = EntityKeys.TimeOf(cursor.Key))
         {
             if (read.TakesShortPage && rows >= MaxRowsPassed && EntityKeys.TimeOf(cursor.Key) > lastClock)
             {
@@ -70,7 +70,11 @@ internal static class ChangeFeed
             }
 
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
-            if (isType ? entity.StartsWith(watched) : entity.SequenceEqual(watched))
+            if (cursor.IsPaused)
+            {
+                rows = MaxRowsPassed;
+            }
+            else if (isType ? entity.StartsWith(watched) : entity.SequenceEqual(watched))
             {
                 bool isBlank = omitsStates || FeedErasures.Hides(tables, cursor.Key);
                 var change = new EventRecord { Data = isBlank ? ByteString.Empty : StateOf(tables, cursor.Key, cursor.Value) };

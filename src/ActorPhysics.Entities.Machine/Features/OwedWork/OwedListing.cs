@@ -37,8 +37,8 @@ internal static class OwedListing
 
         QueueStatus timers = queues.Find(queue => queue.Name == OwedQueues.Timers) ?? new QueueStatus(OwedQueues.Timers, 0, 0, Oldest: null);
         queues.Remove(timers);
-        StoreCursor due = tables.DueTimers.From(tables.DueTimers.Earliest);
-        for (int left = MaxDueTimersCounted; left > 0 && due.MoveNext() && EntityKeys.TimeOf(due.Key) <= now.UnixMilliseconds; left--)
+        StoreCursor due = tables.DueTimers.Through(now.UnixMilliseconds);
+        for (int left = MaxDueTimersCounted; left > 0 && due.MoveNext(); left--)
         {
             var time = new LogTime(EntityKeys.TimeOf(due.Key));
             timers = timers with { Pending = timers.Pending + 1, Oldest = timers.Oldest < time ? timers.Oldest : time };

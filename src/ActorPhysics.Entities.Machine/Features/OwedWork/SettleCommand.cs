@@ -42,7 +42,11 @@ internal static class SettleCommand
 
         if (end.Kind == SettlementKind.Blocked)
         {
-            tables.Lanes.Retry(key, lane, TimerRows.HasDead(tables, EntityKeys.EntityOf(key)) ? EntityRequests.MaxTime : 0);
+            // The reason names the dead timer. If that has gone, the leader looks again.
+            bool waits = context.MachineVersion >= EntityRequests.KeptStateVersion
+                ? TimerRows.IsDead(tables, EntityKeys.EntityOf(key), end.Reason)
+                : TimerRows.HasDead(tables, EntityKeys.EntityOf(key));
+            tables.Lanes.Retry(key, lane, waits ? EntityRequests.MaxTime : 0);
             return;
         }
 

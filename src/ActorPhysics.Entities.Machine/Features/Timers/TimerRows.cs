@@ -9,12 +9,17 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The stored timers. One that is due is queued, and its row stays until the outcome of that firing removes it.</summary>
 internal static class TimerRows
 {
+    private const int PageRows = 256;
+
     /// <summary>Null if the firing has taken effect, or its timer was cancelled or set again.</summary>
     public static TimerRow? FindAwaited(EntityTables tables, ReadOnlySpan<byte> entity, Origin firing) =>
         tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser) is { } timer && timer.Token == firing.TimerToken
         && !TimerCancellations.IsVoid(tables, entity, timer) ? timer : null;
 
     public static bool HasDead(EntityTables tables, ReadOnlySpan<byte> entity) => ReadAll(tables, entity).Exists(timer => timer.IsDead);
+
+    public static bool IsDead(EntityTables tables, ReadOnlySpan<byte> entity, string name) =>
+        tables.Find(KeyOf(entity, name), TimerRow.Parser) is { IsDead: true } timer && !TimerCancellations.IsVoid(tables, entity, timer);
 
     /// <summary>Sets a timer in place of any other of its name, or cancels that if it has no message.</summary>
     /// <param name="isFired">The caller queues the firing at once.</param>
@@ -137,6 +142,29 @@ internal static class TimerRows
         }
 
         return timers;
+    }
+
+    /// <summary>Returns some timers from a name on, and the name at which to go on; null at the end.</summary>
+    public static (List<TimerRow> Timers, string? Next) ReadPage(EntityTables tables, ReadOnlySpan<byte> entity, string from)
+    {
+        ulong lastVoid = TimerCancellations.LastVoidToken(tables, entity);
+        List<TimerRow> timers = [];
+        StoreCursor row = tables.Store.Scan(KeyOf(entity, from), EntityKeys.After(KeyOf(entity, "")));
+        for (int rows = 0, bytes = 0; row.MoveNext(); rows++, bytes += row.Value.Length)
+        {
+            TimerRow timer = TimerRow.Parser.ParseFrom(row.Value);
+            if (rows == PageRows || bytes >= EntityQueries.PageBytes)
+            {
+                return (timers, timer.Name);
+            }
+
+            if (timer.Token > lastVoid)
+            {
+                timers.Add(timer);
+            }
+        }
+
+        return (timers, null);
     }
 
     private static byte[] KeyOf(ReadOnlySpan<byte> entity, string name) => EntityKeys.Owned(EntityTable.Timers, entity, Encoding.UTF8.GetBytes(name));

@@ -14,6 +14,8 @@ internal sealed class EntityLayout : IRowLayout
 
     public ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> key) => EntityKeys.EntityOf(key);
 
+    public byte[] EndOfRun(ReadOnlySpan<byte> key) => EntityKeys.AfterEntity(key);
+
     public bool IsCounted(byte table) => RowCounts.Covers(table);
 
     public IRowCounts OpenCounts(ByteString encoded) => new RowCounts(encoded);
