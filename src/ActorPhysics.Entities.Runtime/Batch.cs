@@ -206,7 +206,7 @@ internal sealed class Batch(
                 RepairPlan plan = await RepairPlans.MakeAsync(runtime, this, outcome, withCommit: !call.Repair.IsDryRun).ConfigureAwait(false);
                 return new Outcome { Reply = new CallReply { Json = plan.ToByteString() } };
             }
-            catch (RequestException fault)
+            catch (RequestException fault) when (fault is not EntityException)
             {
                 ClaimFailure = $"a unique index could not be read: {fault.Message}";
             }
@@ -215,17 +215,21 @@ internal sealed class Batch(
         return new Outcome { Reply = outcome.Reply };
     }
 
-    private async Task<RefusedException?> ClaimAsync(EntityType known, GainedValue[] gained)
+    private async Task<RequestException?> ClaimAsync(EntityType known, GainedValue[] gained)
     {
         try
         {
             UniqueClaim[] claims = await runtime.Claims.ClaimAsync(known, owner.Key, gained).ConfigureAwait(false);
             if (Array.Find(claims, claim => claim.Holders.Count > 0) is { } taken)
             {
-                return new RefusedException(taken.Refusal);
+                return UniqueValues.RefusalOf(taken);
             }
 
             Claims = claims;
+        }
+        catch (EntityException undecidable)
+        {
+            return undecidable;
         }
         catch (Exception fault)
         {

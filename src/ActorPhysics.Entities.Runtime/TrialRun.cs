@@ -71,7 +71,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
             result.Claims.AddRange(await Runtime.Claims.ClaimAsync(type, Key, gained).ConfigureAwait(false));
             return AnswerOf(result);
         }
-        catch (RequestException unanswered)
+        catch (RequestException unanswered) when (unanswered is not EntityException)
         {
             return PeerAnswer.Failed(ResponseOutcome.Unavailable, unanswered.Message);
         }

@@ -1,7 +1,6 @@
 using System.Linq.Expressions;
 using System.Numerics;
 using ActorPhysics.Entities.Queries;
-using Google.Protobuf;
 
 namespace ActorPhysics.Entities;
 
@@ -55,21 +54,23 @@ public sealed class EntityQuery<TState>
         new(_states, _filter, _scan, NameOf(member), isDescending: true);
 
     /// <summary>Reads one page, in the query's order. It has every change that was acknowledged before it was asked for.</summary>
-    /// <param name="page">Null for the first page, then <see cref="EntityPage{TState}.Next"/>.</param>
+    /// <param name="page">
+    /// Null for the first page, then <see cref="EntityPage{TState}.Next"/>. With that very string, no entity of an earlier page comes again. With a
+    /// copy of it, one can that has moved ahead in the query's order.
+    /// </param>
     /// <param name="limit">From 1 to 1,000.</param>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public async Task<EntityPage<TState>> ReadAsync(string? page = null, int limit = 100, CancellationToken cancellation = default)
     {
         EntityStates<TState>.RequirePageSize(limit);
-        QueryUnion union = Plan();
-        ByteString after = string.IsNullOrEmpty(page) ? ByteString.Empty : union.PlaceIn(page);
-        return await NewReader(union).ReadPageAsync(after, limit, cancellation).ConfigureAwait(false);
+        QueryUnion union = string.IsNullOrEmpty(page) ? Plan() : NewPlanner().Resume(_filter, page);
+        return await NewReader(union).ReadPageAsync(page, limit, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Yields each match once with its id, in the query's order. The client's timeout applies to each batch, not to the whole.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync(CancellationToken cancellation = default) =>
-        NewReader(Plan(prefersFixedPlaces: true)).ReadAllAsync(cancellation);
+        NewReader(Plan()).ReadAllAsync(cancellation);
 
     /// <summary>Counts the matches, at a cost that follows their number. It reads no state where the rows of ordered indexes suffice.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
@@ -82,10 +83,11 @@ public sealed class EntityQuery<TState>
         }
 
         OrderedSearch search = await _states.NewSearchAsync(_states.NewGate(), cancellation).ConfigureAwait(false);
+        HashSet<UInt128>? met = union.InOrderOfIds is null ? [] : null;
         long count = 0;
         foreach (QueryPlan range in ranges)
         {
-            count += await search.CountAsync(range, cancellation).ConfigureAwait(false);
+            count += await search.CountAsync(range, met, cancellation).ConfigureAwait(false);
         }
 
         return count;
@@ -145,6 +147,7 @@ public sealed class EntityQuery<TState>
 
     private QueryReader<TState> NewReader(QueryUnion union) => new(_states, union, _scan, _states.NewGate());
 
-    private QueryUnion Plan(bool prefersFixedPlaces = false) =>
-        new QueryPlanner(_states.Type, _order, _isDescending, mayScan: _scan is not null) { PrefersFixedPlaces = prefersFixedPlaces }.Plan(_filter);
+    private QueryPlanner NewPlanner() => new(_states.Type, _order, _isDescending, mayScan: _scan is not null);
+
+    private QueryUnion Plan() => NewPlanner().Plan(_filter);
 }

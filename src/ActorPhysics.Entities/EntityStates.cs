@@ -4,7 +4,6 @@ using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Overload;
-using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
@@ -188,9 +187,13 @@ public sealed class EntityStates<TState>
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate);
 
-        ByteString? Skip(EntityRow row, EntityException fault)
+        ByteString? Skip(EntityRow row, EntityException fault, bool showsOtherValue)
         {
-            (_onUnreadable ?? throw fault)(UnreadableEntity.Of(row.Key, "state", fault, row.State));
+            if (!showsOtherValue)
+            {
+                (_onUnreadable ?? throw fault)(UnreadableEntity.Of(row.Key, "state", fault, row.State));
+            }
+
             return null;
         }
     }
@@ -250,25 +253,22 @@ public sealed class EntityStates<TState>
         ReadGate gate = NewGate();
         var scan = new EntityScan(_entities.Caller, _entities.Timeout, gate);
         var moment = new LogTime(BinaryPrimitives.ReadUInt64BigEndian(token));
-        try
+        var deadline = new TimeLimit(_entities.Caller.Clock, _entities.Timeout);
+        if (moment != default)
         {
-            return await (asOfOneMoment && string.IsNullOrEmpty(page) ? ReadAtNewMomentAsync() : ReadAtAsync(moment == default ? ReadLevel.Strong : ReadLevel.At(moment))).ConfigureAwait(false);
+            return await ListMoments.ReadAgainAsync(Caller, moment, ReadAtAsync, deadline, cancellation).ConfigureAwait(false);
         }
-        catch (SnapshotLostException lost) when (moment != default)
-        {
-            throw new EntityException(EntityFailure.Cliff, "The moment of this list is no longer kept. Start again at the first page.", lost);
-        }
+
+        return await (asOfOneMoment && string.IsNullOrEmpty(page) ? ReadAtNewMomentAsync() : ReadAtAsync(ReadLevel.Strong)).ConfigureAwait(false);
 
         async Task<EntityPage<TState>> ReadAtNewMomentAsync()
         {
             // The space and the index must be older than the moment.
-            var deadline = new TimeLimit(_entities.Caller.Clock, _entities.Timeout);
             var probe = new Scan(first) { Limit = 1, PassesLocks = true };
             await scan.ReadShardsAsync(probe, ReadLevel.Strong, cancellation).ConfigureAwait(false);
             var times = new ShardTimes(_entities.Caller, EntityRequests.Encode(new EntityRequest { Scan = probe }), deadline);
             LogTime latest = await times.ReadLatestAsync(cancellation).ConfigureAwait(false);
-            var run = new SnapshotRun(_entities.Caller.Clock, deadline.Remaining);
-            return await run.RunAsync(ReadAtAsync, notBefore: latest, now: latest, cancellation).ConfigureAwait(false);
+            return await ListMoments.ReadFirstAsync(Caller, latest, ReadAtAsync, deadline, cancellation).ConfigureAwait(false);
         }
 
         async Task<EntityPage<TState>> ReadAtAsync(ReadLevel level)

@@ -19,6 +19,9 @@ public sealed class RefusedException(string message) : RequestException(message)
 
     /// <summary>Whether a filter has turned the call away, and not for anything that the handler threw.</summary>
     internal bool IsFromFilter { get; set; }
+
+    /// <summary>Whether another entity has a unique value that the change would take.</summary>
+    internal bool IsValueTaken { get; init; }
 }
 
 /// <summary>Why a call failed. The numbers are stored.</summary>

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Queries;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -244,7 +243,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
                 Count(line.Key, repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation));
             }
         }
-        catch (RefusedException refusal) when (UniqueValues.IsTaken(refusal, line.Key) && TryReserveRetry(line))
+        catch (RefusedException refusal) when (refusal.IsValueTaken && TryReserveRetry(line))
         {
             _blocked[number] = (line, refusal.Message);
         }

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -70,7 +71,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
 
     /// <summary>Returns whether anything would change.</summary>
     private static bool RequireFreeValues(RepairPlan? plan) =>
-        plan?.Claims.FirstOrDefault(claim => claim.Holders.Count > 0) is { } taken ? throw new RefusedException(taken.Refusal) : plan is not null;
+        plan?.Claims.FirstOrDefault(claim => claim.Holders.Count > 0) is { } taken ? throw UniqueValues.RefusalOf(taken) : plan is not null;
 
     private async Task<RepairPlan?> PlanAsync(EntityLine line, Repair repair, CancellationToken cancellation)
     {

@@ -117,9 +117,15 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
         catch (RequestRefusedException refusal) when (
             refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest && (scan.TakesShortPage || scan.OutdatedStamps.Count > 0))
         {
-            // A node of release 0.4.0 leads, which knows neither field. Both only save work.
-            var plain = new Scan(scan) { TakesShortPage = false };
-            plain.OutdatedStamps.Clear();
+            // An earlier release leads: 0.5.0 lacks the slices, and 0.4.0 all three fields. They only save work.
+            var plain = new Scan(scan);
+            plain.ClearOutdatedAfter();
+            if (!scan.HasOutdatedAfter)
+            {
+                plain.TakesShortPage = false;
+                plain.OutdatedStamps.Clear();
+            }
+
             return await AskAsync(plain, level, cancellation).ConfigureAwait(false);
         }
     }

@@ -14,6 +14,9 @@ internal sealed record EqualValue(StateIndex Member, byte[] Key, Enum? Named, st
     /// <summary>Whether other values have the same key.</summary>
     public bool IsAmbiguous => Member.SharesKeyOfNull && Key.AsSpan().SequenceEqual(SortKeys.Null);
 
+    /// <summary>Whether it is a stored name that this build's enum lacks.</summary>
+    public bool IsUnknownName => Member.Spellings is not null && Named is null && !Key.AsSpan().SequenceEqual(SortKeys.Null);
+
     /// <summary>Where a build would have stored the value if it had no name for it.</summary>
     public byte[]? KeyAsNumber => Named is null ? null : SortKeys.OfText(Member.AsNumber(Named));
 

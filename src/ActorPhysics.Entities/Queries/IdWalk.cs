@@ -17,7 +17,7 @@ internal sealed class IdWalk<TState>(EntityStates<TState> states, QueryPart? ind
 {
     private const int MaxExamined = 1000;
 
-    private readonly QueryPart _part = (indexed ?? KeyedPart.OfAll(states.Type)) with { Head = ByteString.Empty };
+    private readonly QueryPart _part = (indexed ?? KeyedPart.OfAll(states.Type)).PlacedByKey();
 
     public ReadGate Gate { get; } = states.NewGate();
 
@@ -53,7 +53,7 @@ internal sealed class IdWalk<TState>(EntityStates<TState> states, QueryPart? ind
                 }
             }
 
-            last = batch.End is null ? null : Type.IdOf(batch.End).TrimEnd('\0');
+            last = batch.End is null ? null : Type.IdOf(batch.End);
         }
 
         return new IdBatch(ids, examined, last);
@@ -62,7 +62,5 @@ internal sealed class IdWalk<TState>(EntityStates<TState> states, QueryPart? ind
     private bool Matches(TState state) =>
         (indexed?.Yields(state) ?? filter.Alternatives.Any(all => all.All(each => each.HoldsIn(state)))) && scan?.Filter(state) != false;
 
-    /// <summary>In an ordered index a zero ends the key.</summary>
-    private ByteString PlaceOf(string id) =>
-        id == "" ? ByteString.Empty : ByteString.CopyFromUtf8($"{Type.Name}/{id}{(_part is OrderedPart ? "\0" : "")}");
+    private ByteString PlaceOf(string id) => id == "" ? ByteString.Empty : ByteString.CopyFromUtf8($"{Type.Name}/{id}");
 }

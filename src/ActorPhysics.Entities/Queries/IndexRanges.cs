@@ -13,16 +13,22 @@ namespace ActorPhysics.Entities.Queries;
 /// Reads one page of a plan's range from each shard. Another build may have spelt a compared value of an enum in another way, so it also reads the
 /// ranges of those spellings, and gives their rows the positions that they will have once they are rewritten. See docs/design/queries.md.
 /// </summary>
-internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, QueryPlan plan, int limit, CancellationToken cancellation)
+/// <param name="outdatedAfter">The key after which the slice of outdated states begins; empty for the first.</param>
+internal sealed class IndexRanges(
+    EntityScan shards, ByteString typePrefix, QueryPlan plan, int limit, ByteString outdatedAfter, CancellationToken cancellation)
 {
     private ByteString[] _outdated = [];
+    private bool _hasShardGivenUp;
 
     public List<(KeyRange Range, ScanPage Page)> Pages { get; } = [];
 
     public IEnumerable<StampRow> Stamps => Pages.SelectMany(each => each.Page.Stamps);
 
-    /// <summary>Whether each state either has rows that are right for this build, or has come whole in <see cref="ScanPage.Outdated"/>.</summary>
-    public bool AreComplete => Pages.TrueForAll(each => each.Page.HasAllStamps
+    /// <summary>The last key of the slice; null if no outdated state follows it.</summary>
+    public ByteString? SliceEnd => Pages.Select(each => each.Page.OutdatedThrough).Where(key => !key.IsEmpty).Min(EntityScan.KeyOrder);
+
+    /// <summary>Whether each state of the slice has rows that are right for this build, or has come in <see cref="ScanPage.Outdated"/>.</summary>
+    public bool AreComplete => !_hasShardGivenUp && Pages.TrueForAll(each => each.Page.HasAllStamps
         && UntrustedIn(each.Page).All(row => each.Page.HasAllOutdated && _outdated.Contains(row.Stamp)));
 
     private bool MayHaveOtherNames =>
@@ -31,7 +37,7 @@ internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, Quer
     public async Task ReadAsync()
     {
         await ReadSpellingsAsync(searchesNames: false).ConfigureAwait(false);
-        if (!AreComplete && Pages.TrueForAll(each => HasFewOutdated(each.Page)))
+        if (!AreComplete && Pages.TrueForAll(each => each.Page.HasAllStamps) && HasFewOutdated())
         {
             _outdated = [.. Pages.SelectMany(each => UntrustedIn(each.Page)).Select(row => row.Stamp).Distinct().Take(EntityRequests.MaxPageRows)];
             Pages.Clear();
@@ -46,7 +52,12 @@ internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, Quer
 
     private IEnumerable<StampRow> UntrustedIn(ScanPage page) => page.Stamps.Where(row => !plan.Index.Trusts(row));
 
-    private bool HasFewOutdated(ScanPage page) => page.HasAllStamps && UntrustedIn(page).Sum(row => row.States) <= EntityRequests.MaxPageRows;
+    /// <summary>Where most states are outdated, reading all of them costs less than reading the index beside each slice.</summary>
+    private bool HasFewOutdated()
+    {
+        long[] outdated = [.. Pages.Select(each => UntrustedIn(each.Page).Sum(row => row.States))];
+        return outdated.Max() <= EntityRequests.MaxPageRows || 2 * outdated.Sum() <= Stamps.Sum(row => row.States);
+    }
 
     /// <summary>This build's spelling comes last, because a state that is rewritten between the reads moves there.</summary>
     private async Task ReadSpellingsAsync(bool searchesNames)
@@ -80,6 +91,7 @@ internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, Quer
         }
 
         List<byte[]> keys = [];
+        List<ByteString> unknown = [];
         var rest = new PositionRange { From = ByteString.CopyFrom(prefix), To = ByteString.CopyFrom(EntityKeys.After(prefix)) };
         while (await ReadFirstAsync(rest).ConfigureAwait(false) is { } first)
         {
@@ -88,10 +100,18 @@ internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, Quer
             {
                 keys.Add(stored.Key);
             }
+            else if (plan.AdmitsUnknownNames && stored.IsUnknownName)
+            {
+                unknown.Add(first.State);
+            }
 
             rest.From = ByteString.CopyFrom(EntityKeys.After([.. prefix, .. stored.Key]));
         }
 
+        keys.AddRange(
+            from state in unknown
+            where !wanted.Member.HasOnlyGained(state, [state]) && !wanted.Member.HasOnlyGained(state, unknown)
+            select EqualValue.In(state, wanted.Member).Key);
         return keys;
     }
 
@@ -120,8 +140,16 @@ internal sealed class IndexRanges(EntityScan shards, ByteString typePrefix, Quer
         static ByteString Move(ByteString position, byte[] from, byte[] to) => ByteString.CopyFrom([.. to, .. position.Span[from.Length..]]);
     }
 
-    private Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(PositionRange range, int rows) => shards.ReadShardsAsync(
-        new Scan { Prefix = typePrefix, Index = plan.Index.StoredName, Range = range, Limit = rows, OutdatedStamps = { _outdated } },
-        ReadLevel.Strong,
-        cancellation);
+    private async Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(PositionRange range, int rows)
+    {
+        var scan = new Scan { Prefix = typePrefix, Index = plan.Index.StoredName, Range = range, Limit = rows, OutdatedStamps = { _outdated } };
+        if (_outdated is not [])
+        {
+            scan.OutdatedAfter = outdatedAfter;
+        }
+
+        (KeyRange Range, ScanPage Page)[] pages = await shards.ReadShardsAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+        _hasShardGivenUp |= _outdated is not [] && Array.Exists(pages, each => !each.Page.HasAllOutdated && UntrustedIn(each.Page).Any());
+        return pages;
+    }
 }

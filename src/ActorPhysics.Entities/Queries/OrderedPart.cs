@@ -17,6 +17,13 @@ internal sealed record OrderedPart(Condition[] Conditions, QueryPlan Plan) : Que
     /// <summary>What all positions in the range begin with.</summary>
     public ByteString Prefix => Directed(Plan.EqualValues);
 
+    public override bool IsInOrderOfIds => Plan.Equal.Length == Plan.Index.Members.Length;
+
+    /// <summary>The end of each position that its tail leaves out.</summary>
+    private byte[] Suffix { get; init; } = [];
+
+    public override QueryPart PlacedByKey() => this with { Head = ByteString.Empty, Suffix = [0] };
+
     public ByteString Directed(byte[] key) => ByteString.CopyFrom(Plan.Range.IsDescending ? SortKeys.Invert(key) : key);
 
     public override bool Yields(object state) => base.Yields(state) && (!ExcludesEnum || Array.TrueForAll(Conditions, each => each.HoldsIn(state)));
@@ -35,7 +42,7 @@ internal sealed record OrderedPart(Condition[] Conditions, QueryPlan Plan) : Que
         (List<EntityRow> rows, ByteString? next) = await search.ReadAsync(rest, limit, cancellation).ConfigureAwait(false);
         return new QueryBatch(rows.ConvertAll(row => new Candidate(PlaceAt(row.Position), row, this)), next is null ? null : PlaceAt(next));
 
-        ByteString PositionOf(ByteString tail) => ByteString.CopyFrom([.. prefix.Span, .. tail.Span]);
-        ByteString PlaceAt(ByteString position) => PlaceOf(position.Span[prefix.Length..]);
+        ByteString PositionOf(ByteString tail) => ByteString.CopyFrom([.. prefix.Span, .. tail.Span, .. Suffix]);
+        ByteString PlaceAt(ByteString position) => PlaceOf(position.Span[prefix.Length..^Suffix.Length]);
     }
 }

@@ -12,13 +12,15 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;
 
+/// <summary>Decides about a state that this build cannot read. It returns the JSON to go by, or null to skip the state.</summary>
+/// <param name="showsOtherValue">Whether its indexed members can be read by themselves, and do not match.</param>
+internal delegate ByteString? UnreadableRule(EntityRow row, EntityException fault, bool showsOtherValue);
+
 /// <summary>
 /// Reads a range of an ordered index from all shards. Its rows are right only for states that were written under this build's meaning of the
-/// members. It reads the others themselves, and all states while those are many. See docs/design/queries.md.
+/// members. It reads the others themselves, and all states while those are the most. See docs/design/queries.md.
 /// </summary>
-/// <param name="onUnreadable">Decides about an unreadable state that may match. It returns the JSON to go by, or null to skip it.</param>
-internal sealed class OrderedSearch(
-    EntityCaller caller, EntityType type, TimeSpan timeout, Func<EntityRow, EntityException, ByteString?> onUnreadable, ReadGate? gate = null)
+internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSpan timeout, UnreadableRule onUnreadable, ReadGate? gate = null)
 {
     private readonly EntityScan _shards = new(caller, timeout, gate);
 
@@ -33,7 +35,7 @@ internal sealed class OrderedSearch(
     {
         // Most rows under the key of null are no match for an unkeyed value.
         int pageRows = plan.Equal.Any(value => value.UnkeyedJson is not null) ? EntityRequests.MaxPageRows : limit;
-        while (await TryReadIndexAsync(plan, pageRows, cancellation).ConfigureAwait(false) is var (rows, next))
+        while (await TryReadIndexAsync(plan, pageRows, cancellation).ConfigureAwait(false) is var (rows, next, _))
         {
             if (rows.Count > 0 || next is null || !plan.Equal.Any(value => value.IsAmbiguous))
             {
@@ -63,30 +65,62 @@ internal sealed class OrderedSearch(
         return others;
     }
 
-    public async Task<long> CountAsync(QueryPlan plan, CancellationToken cancellation)
+    /// <param name="met">The hashes of the entities that have been counted; null if no match can move.</param>
+    public async Task<long> CountAsync(QueryPlan plan, HashSet<UInt128>? met, CancellationToken cancellation)
     {
-        plan = plan with { Range = new PositionRange(plan.Range) { OmitsStates = true } };
         long count = 0;
-        for (QueryPlan? rest = plan; rest is not null;)
+        long receivedBefore = _shards.RowsReceived;
+        bool readsStates = false;
+        for (QueryPlan? rest = plan with { Range = new PositionRange(plan.Range) { OmitsStates = true } }; rest is not null;)
         {
-            if (await TryReadIndexAsync(rest, EntityRequests.MaxPageRows, cancellation).ConfigureAwait(false) is not { } page)
+            if (readsStates || await TryReadIndexAsync(rest, EntityRequests.MaxPageRows, cancellation).ConfigureAwait(false) is not { } page)
             {
-                count = 0;
-                await VisitStatesAsync(plan, new Scan(), _ => count++, cancellation).ConfigureAwait(false);
+                await VisitStatesAsync(rest, new Scan(), Count, cancellation).ConfigureAwait(false);
                 break;
             }
 
-            count += page.Rows.Count;
-            rest = page.Next is null ? null : plan.After(page.Next);
+            page.Rows.ForEach(Count);
+            rest = page.Next is null ? null : rest.After(page.Next);
             RequireTime(rest is not null, $"The count had reached {count}, and ran out of time. It reads one row of the index for each entity.");
+
+            // Each page reads the outdated states again, which must not cost more than one pass through all.
+            long states = _shards.LastPages.Sum(each => each.Page.Stamps.Sum(row => row.States));
+            readsStates = page.SliceEnd is not null && _shards.RowsReceived - receivedBefore > states;
         }
 
         return count;
+
+        void Count(EntityRow row) => count += met?.Add(MetEntities.HashOf(row.Key)) == false ? 0 : 1;
     }
 
-    private async Task<(List<EntityRow> Rows, ByteString? Next)?> TryReadIndexAsync(QueryPlan plan, int limit, CancellationToken cancellation)
+    private static bool IsUpTo(ByteString place, ByteString? end) => end is null || EntityScan.KeyOrder.Compare(place, end) <= 0;
+
+    /// <summary>Null if the index is of no use. Each entity is judged by the one read whose slice has its key.</summary>
+    private async Task<IndexPage?> TryReadIndexAsync(QueryPlan plan, int limit, CancellationToken cancellation)
     {
-        var ranges = new IndexRanges(_shards, type.Prefix, plan, limit, cancellation);
+        IndexPage? page = await TryReadSliceAsync(plan, limit, ByteString.Empty, cancellation).ConfigureAwait(false);
+        for (ByteString? after = page?.SliceEnd; page is not null && after is not null;)
+        {
+            RequireTimeForStates(goesOn: true, plan);
+            if (await TryReadSliceAsync(plan, limit, after, cancellation).ConfigureAwait(false) is not { } more)
+            {
+                return null;
+            }
+
+            List<EntityRow> rows = [.. page.Rows.Concat(more.Rows).OrderBy(row => row.Position, EntityScan.KeyOrder)];
+            ByteString?[] ends = [page.Next, more.Next, rows.Count > limit ? rows[limit - 1].Position : null];
+            ByteString? next = ends.OfType<ByteString>().Min(EntityScan.KeyOrder);
+            page = page with { Rows = rows.FindAll(row => IsUpTo(row.Position, next)), Next = next };
+            after = more.SliceEnd;
+        }
+
+        return page;
+    }
+
+    /// <summary>Returns the first matches among the keys after one, as far as the outdated states of one read reach.</summary>
+    private async Task<IndexPage?> TryReadSliceAsync(QueryPlan plan, int limit, ByteString after, CancellationToken cancellation)
+    {
+        var ranges = new IndexRanges(_shards, type.Prefix, plan, limit, after, cancellation);
         await ranges.ReadAsync().ConfigureAwait(false);
         if (!ranges.AreComplete)
         {
@@ -100,13 +134,13 @@ internal sealed class OrderedSearch(
         if (plan.Range.OmitsStates && plan.Equal.Any(value => value.UnkeyedJson is not null || (value.IsAmbiguous && mayHaveUnkeyed)))
         {
             QueryPlan withStates = plan with { Range = new PositionRange(plan.Range) { OmitsStates = false } };
-            return await TryReadIndexAsync(withStates, limit, cancellation).ConfigureAwait(false);
+            return await TryReadSliceAsync(withStates, limit, after, cancellation).ConfigureAwait(false);
         }
 
         if (plan is { TextBounds: not [], UnkeyedRange: { } ofNull } && mayLackMarks)
         {
             // Until the sweep has marked the states of release 0.4.0, any row under null may be a match.
-            var nulls = new IndexRanges(_shards, type.Prefix, plan with { Range = ofNull }, EntityRequests.MaxPageRows, cancellation);
+            var nulls = new IndexRanges(_shards, type.Prefix, plan with { Range = ofNull }, EntityRequests.MaxPageRows, after, cancellation);
             await nulls.ReadAsync().ConfigureAwait(false);
             if (!nulls.AreComplete)
             {
@@ -122,18 +156,24 @@ internal sealed class OrderedSearch(
             ranges.Pages.Add((KeyRange.All, await ReadStatesAsync(plan, byStamp, limit, cancellation).ConfigureAwait(false)));
         }
 
-        List<EntityRow> outdated = await MatchOutdatedAsync(plan, ranges, cancellation).ConfigureAwait(false);
+        ByteString? end = ranges.SliceEnd;
+        List<EntityRow> outdated = await MatchOutdatedAsync(plan, ranges, IsInSlice, cancellation).ConfigureAwait(false);
         ranges.Pages.Add((KeyRange.All, new ScanPage { Rows = { outdated } }));
         (List<EntityRow> rows, ByteString? next) = await _shards.JoinAsync(ranges.Pages, cancellation).ConfigureAwait(false);
         HashSet<object> matched = new(outdated, ReferenceEqualityComparer.Instance);
         rows.RemoveAll(row => !matched.Contains(row) && !plan.Matches(row.Position, row.State));
-        return (rows, next);
+        return new IndexPage(rows.FindAll(IsInSlice), next, end);
+
+        bool IsInSlice(EntityRow row) => !IsUpTo(row.Key, after) && IsUpTo(row.Key, end);
     }
 
-    private async Task<List<EntityRow>> MatchOutdatedAsync(QueryPlan plan, IndexRanges ranges, CancellationToken cancellation)
+    private async Task<List<EntityRow>> MatchOutdatedAsync(
+        QueryPlan plan, IndexRanges ranges, Func<EntityRow, bool> isInSlice, CancellationToken cancellation)
     {
         (KeyRange, ScanPage)[] pages =
-            [.. from each in ranges.Pages where each.Page.Outdated.Count > 0 select (each.Range, new ScanPage { Rows = { each.Page.Outdated } })];
+            [.. from each in ranges.Pages
+                where each.Page.Outdated.Count > 0
+                select (each.Range, new ScanPage { Rows = { each.Page.Outdated.Where(isInSlice) } })];
         return pages is [] ? [] : (await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false)).Rows.FindAll(row => TryPlace(plan, row));
     }
 
@@ -160,10 +200,7 @@ internal sealed class OrderedSearch(
             (KeyRange, ScanPage)[] pages = await _shards.ReadShardsAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
             (List<EntityRow> rows, after) = await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
             rows.FindAll(row => TryPlace(plan, row)).ForEach(visit);
-            RequireTime(
-                after is not null,
-                $"The query by {plan.Index} had to read the states that another build stored, and ran out of time. It is fast again once every "
-                + "node and this client have one build, and those states are rewritten: see 'actorphysics entities list'.");
+            RequireTimeForStates(after is not null, plan);
         }
     }
 
@@ -177,7 +214,7 @@ internal sealed class OrderedSearch(
         catch (EntityException fault)
         {
             bool isOfOtherValue = plan.Index.Members.All(member => member.IsPlainIn(row.State.Span)) && !TryPlace(plan, row, row.State);
-            return !isOfOtherValue && onUnreadable(row, fault) is { } json && TryPlace(plan, row, json);
+            return onUnreadable(row, fault, isOfOtherValue) is { } json && TryPlace(plan, row, json);
         }
     }
 
@@ -192,6 +229,11 @@ internal sealed class OrderedSearch(
         return plan.Matches(row.Position, state);
     }
 
+    private void RequireTimeForStates(bool goesOn, QueryPlan plan) => RequireTime(
+        goesOn,
+        $"The query by {plan.Index} had to read the states that another build stored, and ran out of time. It is fast again once every "
+        + "node and this client have one build, and those states are rewritten: see 'actorphysics entities list'.");
+
     private void RequireTime(bool goesOn, string problem)
     {
         if (goesOn && _shards.IsOutOfTime)
@@ -199,4 +241,8 @@ internal sealed class OrderedSearch(
             throw new RequestTimedOutException(problem);
         }
     }
+
+    /// <param name="Next">The position after which the next page begins; null on the last.</param>
+    /// <param name="SliceEnd">The last key of the page's first slice; null if there is no other slice.</param>
+    private sealed record IndexPage(List<EntityRow> Rows, ByteString? Next, ByteString? SliceEnd);
 }

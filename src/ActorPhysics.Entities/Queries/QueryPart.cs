@@ -19,8 +19,13 @@ internal abstract record QueryPart(Condition[] Conditions)
     /// <summary>Names the index and the compared values. The bounds are no part of it, since one such as "an hour ago" moves between pages.</summary>
     public abstract ByteString Identity { get; }
 
+    public virtual bool IsInOrderOfIds => true;
+
     /// <summary>Null unless the part reads an <see cref="IndexedAttribute"/>.</summary>
     public IndexSearch? Search { get; protected init; }
+
+    /// <summary>Returns the same part with the entities' keys as its places. It must be in the order of their ids.</summary>
+    public virtual QueryPart PlacedByKey() => this with { Head = ByteString.Empty };
 
     /// <summary>Whether the state of one of its rows is a result of this part.</summary>
     public virtual bool Yields(object state) =>

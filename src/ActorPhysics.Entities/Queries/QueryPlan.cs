@@ -21,19 +21,24 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
     /// <summary>What a string in <see cref="UnkeyedRange"/> must meet.</summary>
     public Condition[] TextBounds { get; private init; } = [];
 
+    /// <summary>Whether a name that this build's enum lacks counts as a match, since a later build may have given it to the wanted value.</summary>
+    public bool AdmitsUnknownNames { get; private init; }
+
     public bool IsEmpty => !Contains(Range, Range.From) && (UnkeyedRange is null || !Contains(UnkeyedRange, UnkeyedRange.From));
 
     /// <summary>All states that have the same values as this one in all members.</summary>
     public static QueryPlan OfValuesIn(OrderedIndex index, ByteString state)
     {
         EqualValue[] values = [.. index.Members.Select(member => EqualValue.In(state, member))];
-        return new QueryPlan(index, RangeOf(KeysOf(values), member: null, bounds: [], isDescending: false)) { Equal = values };
+        PositionRange range = RangeOf(KeysOf(values), member: null, bounds: [], isDescending: false);
+        return new QueryPlan(index, range) { Equal = values, AdmitsUnknownNames = true };
     }
 
     /// <summary>Returns the ranges that answer the conditions: one, and one more for each excluded value.</summary>
     /// <param name="order">A member; null for the order of the index.</param>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
-    public static List<QueryPlan> For(EntityType type, IReadOnlyList<Condition> conditions, string? order, bool isDescending)
+    public static List<QueryPlan> For(
+        EntityType type, IEnumerable<OrderedIndex> indexes, IReadOnlyList<Condition> conditions, string? order, bool isDescending)
     {
         Condition[] equal = [.. conditions.Where(each => each.Comparison == Comparison.Equal)];
         Condition[] bounds = [.. conditions.Where(each => each.Comparison != Comparison.Equal)];
@@ -49,7 +54,7 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
                 nameof(conditions));
         }
 
-        OrderedIndex index = type.OrderedIndexes.Where(Fits).MinBy(each => each.Members.Length) ?? throw new ArgumentException(
+        OrderedIndex index = indexes.Where(Fits).MinBy(each => each.Members.Length) ?? throw new ArgumentException(
             $"{type.State.Name} has no index for this query. "
             + $"Put [OrderedIndex({string.Join(", ", needed.Select(name => $"nameof({name})"))})] on it, or use Scan.",
             nameof(conditions));

@@ -10,8 +10,25 @@ namespace ActorPhysics.Entities.Queries;
 /// <param name="order">A member; null for any order.</param>
 internal sealed class QueryPlanner(EntityType type, string? order, bool isDescending, bool mayScan)
 {
-    /// <summary>Whether to avoid an index in which a match moves when a member changes that the query does not name.</summary>
-    public bool PrefersFixedPlaces { get; init; }
+    /// <summary>False for the plans of releases up to 0.5.0, in which a match could move although an index would have kept it in place.</summary>
+    private bool PrefersFixedPlaces { get; init; } = true;
+
+    private OrderedIndex[] Indexes { get; init; } = type.OrderedIndexes;
+
+    /// <summary>Returns the plan that has issued a token. A deployment since then may have added an index, or brought this release.</summary>
+    /// <inheritdoc cref="Plan" path="/exception"/>
+    public QueryUnion Resume(Filter filter, string page)
+    {
+        IEnumerable<QueryUnion?> former =
+            from added in Indexes.Prepend(null)
+            from prefersFixed in (bool[])[true, false]
+            select new QueryPlanner(type, order, isDescending, mayScan)
+            {
+                PrefersFixedPlaces = prefersFixed,
+                Indexes = Array.FindAll(Indexes, index => index != added),
+            }.TryPlan(filter);
+        return former.Prepend(Plan(filter)).FirstOrDefault(union => union?.HasIssued(page) == true) ?? throw QueryUnion.WrongToken();
+    }
 
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public QueryUnion Plan(Filter filter)
@@ -25,6 +42,12 @@ internal sealed class QueryPlanner(EntityType type, string? order, bool isDescen
             // Released tokens have this mark, and a position in the index as their place.
             return new QueryUnion(
                 [.. parts.Select(part => part is OrderedPart range ? range with { Head = range.Prefix } : part)], XxHash32.Hash(only.Span));
+        }
+
+        if (PrefersFixedPlaces && order is null && parts is not [] && Array.TrueForAll(parts, part => part.IsInOrderOfIds))
+        {
+            byte[] byKey = XxHash32.Hash([.. "by key "u8, .. identities.SelectMany(each => each)]);
+            return new QueryUnion([.. parts.Select(part => part.PlacedByKey())], byKey) { IsMergedByKey = true };
         }
 
         QueryPart[] placed = [.. parts.Select((part, i) => part with { Head = HeadOf(part), Rivals = RivalsOf(part, parts.Take(i)) })];
@@ -47,6 +70,19 @@ internal sealed class QueryPlanner(EntityType type, string? order, bool isDescen
         [.. from each in earlier
             where each.Identity != part.Identity && !Filter.AreDisjoint(each.Conditions, part.Conditions)
             select each.Conditions];
+
+    /// <summary>Null if no index fits.</summary>
+    private QueryUnion? TryPlan(Filter filter)
+    {
+        try
+        {
+            return Plan(filter);
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Without an order the parts follow one another. With one, every place begins with the sort key of that member.</summary>
     private ByteString HeadOf(QueryPart part) => order is not null && part is OrderedPart range
@@ -72,12 +108,12 @@ internal sealed class QueryPlanner(EntityType type, string? order, bool isDescen
                 + "Pass further conditions to Scan, as in Where(...).Scan(...).");
         }
 
-        return QueryPlan.For(type, conditions, order, isDescending).Select(plan => new OrderedPart(conditions, plan));
+        return QueryPlan.For(type, Indexes, conditions, order, isDescending).Select(plan => new OrderedPart(conditions, plan));
     }
 
-    /// <summary>An ordered index goes first, because it counts without states, and released programs get their order and tokens from it.</summary>
+    /// <summary>An ordered index of this member alone goes first, because it counts without states. In a longer one a match can move.</summary>
     private StateIndex? FindPlainIndex(Condition condition) => condition is { Comparison: Comparison.Equal or Comparison.HasItem, Value: not null }
-        && !Array.Exists(type.OrderedIndexes, index => index.Members[0].Name == condition.Member && (!PrefersFixedPlaces || index.Members is [_]))
+        && !Array.Exists(Indexes, index => index.Members[0].Name == condition.Member && (!PrefersFixedPlaces || index.Members is [_]))
             ? Array.Find(type.Indexes, index => index.Name == condition.Member)
             : null;
 }

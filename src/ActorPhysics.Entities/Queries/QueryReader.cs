@@ -1,6 +1,5 @@
-using System.IO.Hashing;
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Wire.Machines;
@@ -22,17 +21,25 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
     private long _matched;
 
     /// <summary>A token holds the values and the id of a row, so a page ends only at one that the caller may see.</summary>
-    public async Task<EntityPage<TState>> ReadPageAsync(ByteString after, int limit, CancellationToken cancellation)
+    public async Task<EntityPage<TState>> ReadPageAsync(string? page, int limit, CancellationToken cancellation)
     {
+        ByteString after = string.IsNullOrEmpty(page) ? ByteString.Empty : union.PlaceIn(page);
+        ImmutableHashSet<UInt128>.Builder? met = union.HasFixedPlaces ? null : MetEntities.Before(page);
         var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
         OrderedSearch? shared = scan is null ? await states.NewSearchAsync(gate, cancellation).ConfigureAwait(false) : null;
         await foreach (QueryBatch batch in ReadBatchesAsync(after, scan is null ? limit : FirstScanRows, shared, cancellation).ConfigureAwait(false))
         {
-            int used = Fill(items, batch, limit);
+            int used = Fill(items, batch, limit, met);
             bool hasMore = used < batch.Rows.Count || batch.End is not null;
             if (hasMore && used > 0 && (items.Count == limit || MayEndShort(items.Count)))
             {
-                return new EntityPage<TState>(items, union.TokenOf(batch.Rows[used - 1].Place));
+                string next = union.TokenOf(batch.Rows[used - 1].Place);
+                if (met is not null)
+                {
+                    MetEntities.Attach(next, met);
+                }
+
+                return new EntityPage<TState>(items, next);
             }
         }
 
@@ -44,19 +51,16 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
         _examined = 0;
         _matched = 0;
 
-        // An entity that changes may move ahead of the reader. A hash takes less memory than its id.
-        HashSet<UInt128>? yielded = union.InOrderOfIds is null ? [] : null;
+        // An entity that changes may move ahead of the reader.
+        HashSet<UInt128>? met = union.HasFixedPlaces ? null : [];
         await foreach (QueryBatch batch in ReadBatchesAsync(ByteString.Empty, FirstStreamRows, shared: null, cancellation).ConfigureAwait(false))
         {
             var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
-            Fill(items, batch, limit: int.MaxValue);
+            Fill(items, batch, limit: int.MaxValue, met);
             foreach (KeyValuePair<string, TState> item in items)
             {
                 cancellation.ThrowIfCancellationRequested();
-                if (yielded?.Add(XxHash128.HashToUInt128(MemoryMarshal.AsBytes(item.Key.AsSpan()))) != false)
-                {
-                    yield return item;
-                }
+                yield return item;
             }
         }
     }
@@ -67,17 +71,20 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
         : _examined >= scan.StatesPerSecond;
 
     /// <summary>Returns how many of the rows it has looked at.</summary>
-    private int Fill(OrderedDictionary<string, TState> items, QueryBatch batch, int limit)
+    private int Fill(OrderedDictionary<string, TState> items, QueryBatch batch, int limit, ISet<UInt128>? met)
     {
         int used = 0;
         while (used < batch.Rows.Count && items.Count < limit)
         {
             Candidate next = batch.Rows[used++];
-            if (states.TryRead(next.Row.Key, next.Row.State, next.Part.Search) is { } state
+            string id = states.Type.IdOf(next.Row.Key);
+            if (!items.ContainsKey(id)
+                && states.TryRead(next.Row.Key, next.Row.State, next.Part.Search) is { } state
                 && next.Part.Yields(state)
                 && scan?.Filter(state) != false
-                && items.TryAdd(states.Type.IdOf(next.Row.Key), state))
+                && met?.Add(MetEntities.HashOf(next.Row.Key)) != false)
             {
+                items.Add(id, state);
                 _matched++;
             }
         }
@@ -108,7 +115,7 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
 
             yield return batch;
             after = batch.End;
-            rows = scan is null ? EntityRequests.MaxPageRows : 2 * rows;
+            rows = Math.Min(scan is null ? int.MaxValue : 2 * rows, union.MostRowsOfPart);
         }
     }
 }

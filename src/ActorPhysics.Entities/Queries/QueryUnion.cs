@@ -10,22 +10,33 @@ namespace ActorPhysics.Entities.Queries;
 /// <param name="mark">Begins each token of this query. A place follows it.</param>
 internal sealed class QueryUnion(QueryPart[] parts, byte[] mark)
 {
+    private const int FewestRowsOfPart = 100;
+
+    /// <summary>Whether each row's place is its entity's key, whichever of several parts has it.</summary>
+    public bool IsMergedByKey { get; init; }
+
     /// <summary>The only part, if its tails are the entities' keys; otherwise null.</summary>
-    public QueryPart? InOrderOfIds =>
-        parts is [var only] && (only is not OrderedPart { Plan: var plan } || plan.Equal.Length == plan.Index.Members.Length) ? only : null;
+    public QueryPart? InOrderOfIds => parts is [{ IsInOrderOfIds: true } only] ? only : null;
+
+    /// <summary>Whether an entity keeps its place for as long as it matches.</summary>
+    public bool HasFixedPlaces => IsMergedByKey || InOrderOfIds is not null;
+
+    /// <summary>Parts that are merged by key fill a batch together.</summary>
+    public int MostRowsOfPart => Math.Max(FewestRowsOfPart, EntityRequests.MaxPageRows / (IsMergedByKey ? parts.Length : 1));
 
     public static EntityException WrongToken() =>
         new(EntityFailure.InvalidRequest, "The token is of no page of this query. Ask for each page with the same values.");
 
     public string TokenOf(ByteString place) => Base64Url.EncodeToString([.. mark, .. place.Span]);
 
-    public ByteString PlaceIn(string page)
+    public bool HasIssued(string page)
     {
         byte[] token = Base64Url.IsValid(page) ? Base64Url.DecodeFromChars(page) : [];
-        return token.Length > mark.Length && token.Length < EntityRequests.MaxPositionBytes && token.AsSpan().StartsWith(mark)
-            ? ByteString.CopyFrom(token.AsSpan(mark.Length))
-            : throw WrongToken();
+        return token.Length > mark.Length && token.Length < EntityRequests.MaxPositionBytes && token.AsSpan().StartsWith(mark);
     }
+
+    /// <param name="page">A token that this union has issued.</param>
+    public ByteString PlaceIn(string page) => ByteString.CopyFrom(Base64Url.DecodeFromChars(page).AsSpan(mark.Length));
 
     /// <summary>Returns ranges that have exactly one row for each result; null if only the states can tell.</summary>
     public QueryPlan[]? FindCountableRanges()
@@ -43,7 +54,7 @@ internal sealed class QueryUnion(QueryPart[] parts, byte[] mark)
         ByteString? end = null;
         foreach (QueryPart part in parts)
         {
-            if (rows.Count >= wanted && IsInBatch(part.Head))
+            if (!IsMergedByKey && rows.Count >= wanted && IsInBatch(part.Head))
             {
                 end = rows[wanted - 1].Place;
             }

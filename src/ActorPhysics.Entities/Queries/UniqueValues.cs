@@ -24,6 +24,9 @@ internal static class UniqueValues
     /// <summary>Of a node's search for one value.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
 
+    /// <summary>In the field for the failure of a refusal: another entity has the value.</summary>
+    public const uint TakenCode = 2;
+
     // Builds must agree on it.
     private const uint Locks = 4096;
 
@@ -33,10 +36,12 @@ internal static class UniqueValues
             ? []
             : [.. from index in type.OrderedIndexes
                   where index.IsUnique
-                  let later = InOwnForm(type, index, after)
+                  let later = TryOwnForm(type, index, after) ?? after
                   let value = ValueIn(index.StoredName, later)
-                  where value is not null && !Has(index.StoredName, InOwnForm(type, index, before), value)
-                  select new GainedValue(QueryPlan.OfValuesIn(index, later), value)];
+                  where value is not null
+                  let earlier = TryOwnForm(type, index, before)
+                  where !Has(index.StoredName, earlier ?? before, value)
+                  select new GainedValue(QueryPlan.OfValuesIn(index, later), value, later, ReplacesUnreadable: earlier is null)];
 
     public static bool Has(string index, ByteString state, ReadOnlySpan<byte> value) => value.SequenceEqual(ValueIn(index, state));
 
@@ -47,38 +52,41 @@ internal static class UniqueValues
         && SortKeys.MembersOf(index).Any(member => IndexedMember.JsonIn(state.Span, member.Member) is null);
 
     /// <exception cref="RequestException">A shard did not answer.</exception>
+    /// <exception cref="EntityException">A state that this build cannot read may have one of the values.</exception>
     public static async Task<UniqueClaim[]> ClaimAsync(
         EntityCaller caller, EntityType type, ByteString entity, GainedValue[] gained, TimeSpan timeout)
     {
         List<UniqueClaim> claims = [];
-        foreach ((QueryPlan holders, byte[] value) in gained)
+        foreach (GainedValue wanted in gained)
         {
-            OrderedIndex index = holders.Index;
-            var lockKey = ByteString.CopyFromUtf8($"$unique/{type.Name}/{XxHash32.HashToUInt32(value) % Locks}");
-            EntityRow lockRow = await caller.LoadAsync(lockKey, timeout, CancellationToken.None).ConfigureAwait(false);
+            OrderedIndex index = wanted.Holders.Index;
+            List<(ByteString Key, ulong Version)> locks = [];
+            foreach (ByteString key in new[] { LockOf(type, wanted.Value), LockOf(type, WithoutSpelling(wanted)) }.Distinct())
+            {
+                locks.Add((key, (await caller.LoadAsync(key, timeout, CancellationToken.None).ConfigureAwait(false)).Version));
+            }
 
-            // A state that this build cannot read keeps the value that its JSON shows.
-            var search = new OrderedSearch(caller, type, timeout, static (row, _) => row.State);
-            List<EntityRow> others = await search.FindOthersAsync(holders, entity, CancellationToken.None).ConfigureAwait(false);
+            var unreadable = new UnreadableHolders(type, entity, wanted);
+            var search = new OrderedSearch(caller, type, timeout, unreadable.Examine);
+            List<EntityRow> others = await search.FindOthersAsync(wanted.Holders, entity, CancellationToken.None).ConfigureAwait(false);
+            unreadable.RequireCertainty(others);
             ShardMap map = await caller.MapAsync(timeout, CancellationToken.None).ConfigureAwait(false);
-            claims.Add(new UniqueClaim
+            claims.AddRange(locks.Select(each => new UniqueClaim
             {
                 Index = index.StoredName,
-                Value = ByteString.CopyFrom(value),
-                Lock = lockKey,
-                LockVersion = lockRow.Version,
-                Holders = { others },
-                TimeAnchor = TimeAnchors.Choose(search.ShardTimes, map.Kind, entity, lockKey),
-                Refusal = $"{StartOfRefusal(type.Name)}{string.Join(" and ", index.Members.Select(member => member.Name))}.",
-            });
+                Value = ByteString.CopyFrom(wanted.Value),
+                Lock = each.Key,
+                LockVersion = each.Version,
+                Holders = { each == locks[0] ? others : [] },
+                TimeAnchor = TimeAnchors.Choose(search.ShardTimes, map.Kind, entity, locks[0].Key),
+                Refusal = $"Another {type.Name} has the same {string.Join(" and ", index.Members.Select(member => member.Name))}.",
+            }));
         }
 
         return [.. claims];
     }
 
-    /// <summary>Whether a change of the entity was refused because another one has its value.</summary>
-    public static bool IsTaken(RefusedException refusal, ByteString entity) =>
-        refusal.Message.StartsWith(StartOfRefusal(entity.ToStringUtf8().Split('/')[0]), StringComparison.Ordinal);
+    public static RefusedException RefusalOf(UniqueClaim taken) => new(taken.Refusal) { IsValueTaken = true };
 
     /// <summary>An outcome that gives a lock a new version.</summary>
     public static Outcome ChangeOfLock() => new() { State = ByteString.CopyFromUtf8("{}") };
@@ -101,10 +109,20 @@ internal static class UniqueValues
     public static TransactionStep StepOf(ByteString key, Commit commit) =>
         TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
 
-    private static string StartOfRefusal(string type) => $"Another {type} has the same ";
+    private static ByteString LockOf(EntityType type, byte[] value) =>
+        ByteString.CopyFromUtf8($"$unique/{type.Name}/{XxHash32.HashToUInt32(value) % Locks}");
 
-    /// <summary>A state that this build cannot read keeps the value that its JSON shows.</summary>
-    private static ByteString InOwnForm(EntityType type, OrderedIndex index, ByteString state)
+    /// <summary>The value without what two builds may write differently: names of enums, case, and white space around a string.</summary>
+    private static byte[] WithoutSpelling(GainedValue gained) =>
+    [
+        .. gained.Holders.Equal.Where(value => !value.Member.ValueType.IsEnum).SelectMany(
+            value => UnreadableHolders.TextIn(gained.State, value.Member) is { } text
+                ? OrderedIndex.KeyOf(value.Member, text.Trim().ToLowerInvariant())
+                : value.Key),
+    ];
+
+    /// <summary>Null if this build cannot read the state. It then keeps the value that its JSON shows.</summary>
+    private static ByteString? TryOwnForm(EntityType type, OrderedIndex index, ByteString state)
     {
         try
         {
@@ -112,7 +130,7 @@ internal static class UniqueValues
         }
         catch (EntityException)
         {
-            return state;
+            return null;
         }
     }
 
@@ -141,4 +159,6 @@ internal static class UniqueValues
 }
 
 /// <param name="Holders">Finds the states that have the value.</param>
-internal readonly record struct GainedValue(QueryPlan Holders, byte[] Value);
+/// <param name="State">The state that gains it, as this build writes it.</param>
+/// <param name="ReplacesUnreadable">Whether this build cannot read the entity's former state, which only an operator can replace.</param>
+internal readonly record struct GainedValue(QueryPlan Holders, byte[] Value, ByteString State, bool ReplacesUnreadable);

@@ -58,14 +58,14 @@ internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary
             bool isRival = other != taker && EntityRequests.TypeOf(other.Key.Span).SequenceEqual(EntityRequests.TypeOf(taker.Key.Span));
             if (isRival && HasChangedState(other) && Holds(other, claim))
             {
-                throw new RefusedException(claim.Refusal);
+                throw UniqueValues.RefusalOf(claim);
             }
         }
 
         // The search may have stopped before it had found all.
         if (claim.Holders.Count > 1)
         {
-            throw new RefusedException(claim.Refusal);
+            throw UniqueValues.RefusalOf(claim);
         }
 
         foreach (EntityRow holder in claim.Holders)
@@ -73,7 +73,7 @@ internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary
             // The transaction may have taken the value from it. Otherwise the refusal counts only if the holder stays as it is.
             if (!HasChangedState(Read(holder, taker)))
             {
-                throw new RefusedException(claim.Refusal);
+                throw UniqueValues.RefusalOf(claim);
             }
         }
     }

@@ -55,7 +55,11 @@ internal sealed class EntityType
         Schema = new TypeSchema { Name = name, Meanings = { meanings.OrderBy(meaning => meaning.Hashes[0]) } };
         uint[] legacy = [.. indexed.Select(member => member.LegacyHash).OfType<uint>().Distinct().Order()];
         uint[] extras = legacy is [] ? [] : [.. legacy, Meanings.LegacyMark];
-        _stamp = Meanings.StampOf([.. Schema.Meanings.Select(meaning => meaning.Hashes[0]), .. extras]);
+
+        // These let the previous build go on giving out unique values beside the states that this one writes.
+        IEnumerable<uint> kept =
+            OrderedIndexes.Where(index => index.IsUnique).SelectMany(index => index.Members).SelectMany(member => member.KeptMeanings);
+        _stamp = Meanings.StampOf([.. Schema.Meanings.Select(meaning => meaning.Hashes[0]), .. extras, .. kept.Distinct()]);
         _rebuilt = Array.FindAll(indexed, member => member.MayBeLeftOut);
     }
 

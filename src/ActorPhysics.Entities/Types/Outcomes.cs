@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -68,7 +69,12 @@ internal static class Outcomes
         return new CallReply
         {
             Kind = fault is RefusedException ? ReplyKind.Refused : ReplyKind.Failed,
-            Failure = fault is RefusedException { IsFromFilter: true } ? FilterRefusals.Flag : (uint)failure,
+            Failure = fault switch
+            {
+                RefusedException { IsFromFilter: true } => FilterRefusals.Flag,
+                RefusedException { IsValueTaken: true } => UniqueValues.TakenCode,
+                _ => (uint)failure,
+            },
             Reason = reason[..Math.Min(reason.Length, LongestReason)],
         };
     }
@@ -79,8 +85,9 @@ internal static class Outcomes
     {
         if (reply.Kind != ReplyKind.Done)
         {
+            bool isValueTaken = reply.Failure == UniqueValues.TakenCode;
             throw reply.Kind == ReplyKind.Refused
-                ? new RefusedException(reply.Reason) { IsReply = true, IsFromFilter = FilterRefusals.IsOne(reply) }
+                ? new RefusedException(reply.Reason) { IsReply = true, IsFromFilter = FilterRefusals.IsOne(reply), IsValueTaken = isValueTaken }
                 : new EntityException((EntityFailure)reply.Failure, reply.Reason);
         }
 

@@ -4,12 +4,16 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Types;
 
 /// <summary>A member of a state with <see cref="IndexedAttribute"/>, or in an <see cref="OrderedIndexAttribute"/>.</summary>
 internal sealed class StateIndex : IndexedMember
 {
+    // Each takes 32 bytes in every state.
+    private const int MaxKeptMeanings = 2;
+
     /// <exception cref="NotSupportedException">The member cannot be indexed.</exception>
     public StateIndex(ValueCodec codec, string member, OrderedIndexAttribute? ordered)
         : base(codec, member, ignoresSteps: ordered is { IgnoresMigrationSteps: true })
@@ -35,7 +39,7 @@ internal sealed class StateIndex : IndexedMember
             from form in EarlierForms.Prepend(way)
             from values in goesByNames ? ["names"] : DescribeValues()
             select $"{form} {code} {values}");
-        Spellings = goesByNames ? Meanings.Of(DescribeSpellings().Select(names => $"{way} spellings {names}")) : null;
+        Spellings = goesByNames ? Meanings.Of(DescribeSpellings()) : null;
 
         LegacyHash = legacyCode.Length == 0 ? null : Meanings.HashOf($"{way} {legacyCode} {DescribeValues().First()}");
     }
@@ -44,6 +48,9 @@ internal sealed class StateIndex : IndexedMember
 
     /// <summary>For an enum whose <see cref="Meaning"/> leaves its names out. A state that fits this has this build's name for its value.</summary>
     public Meaning? Spellings { get; }
+
+    /// <summary>The meanings under the last few builds that lack only steps which leave this member as it is.</summary>
+    public IEnumerable<uint> KeptMeanings => Meaning.Hashes.Skip(1).Take(Math.Min(EarlierForms.Count, MaxKeptMeanings));
 
     /// <summary>The meaning under release 0.4.0, if the user's code has a part in that.</summary>
     public uint? LegacyHash { get; }
@@ -109,6 +116,14 @@ internal sealed class StateIndex : IndexedMember
     public bool ShowsOtherValue(ReadOnlySpan<byte> stored, byte[] wanted) =>
         IsPlainIn(stored) && !Contains(IndexRows.ValuesIn(stored, Encoding.UTF8.GetBytes(StoredName)), wanted);
 
+    /// <summary>Whether the state's writer had all names of this build's enum, and beside them only those that these states have.</summary>
+    public bool HasOnlyGained(ByteString state, IEnumerable<ByteString> withUnknownNames)
+    {
+        byte[] member = Encoding.UTF8.GetBytes(StoredName);
+        IEnumerable<string> added = withUnknownNames.SelectMany(each => IndexRows.ValuesIn(each.Span, member)).Select(Convert.ToHexString);
+        return new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(state.Span)) }.Has(Meanings.HashOf(DescribeNames(ListNames().Concat(added))));
+    }
+
     private static bool Contains(List<byte[]> values, byte[] wanted) => values.Exists(each => each.AsSpan().SequenceEqual(wanted));
 
     /// <summary>What the shard would index for a member with this JSON.</summary>
@@ -141,11 +156,16 @@ internal sealed class StateIndex : IndexedMember
     /// <summary>This build's set of names first, then the sets from which it has grown by one value or at its end.</summary>
     private IEnumerable<string> DescribeSpellings()
     {
-        string[] names = [.. Enum.GetValues(ValueType).Cast<Enum>().Distinct().Select(SpellingOf)];
+        string[] names = ListNames();
         IEnumerable<int> places = Enumerable.Range(0, names.Length);
         IEnumerable<string>[] sets = [names, .. places.Select(count => names[..count]), .. places.Select(gap => names.Where((_, i) => i != gap))];
-        return sets.Select(set => string.Join(',', set.Order(StringComparer.Ordinal)));
+        return sets.Select(DescribeNames);
     }
+
+    private string[] ListNames() => [.. Enum.GetValues(ValueType).Cast<Enum>().Distinct().Select(SpellingOf)];
+
+    private string DescribeNames(IEnumerable<string> names) =>
+        $"{Description.Form} spellings {string.Join(',', names.Order(StringComparer.Ordinal))}";
 
     /// <summary>This build's values first. An enum that has only gained values at its end reads what it read before.</summary>
     private IEnumerable<string> DescribeValues()

@@ -16,6 +16,8 @@ internal static class OrderedRows
     // The table, the hash of the type and the index, and the direction.
     private const int HeadBytes = 1 + sizeof(ulong) + 1;
 
+    private const int MaxOutdatedPassed = 2048;
+
     public static bool IsOrdered(string index) => index is [EntityRequests.OrderedMark, ..];
 
     public static byte[] PositionOf(byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
@@ -53,7 +55,7 @@ internal static class OrderedRows
             return;
         }
 
-        HashSet<ByteString> outdated = [.. page.Outdated.Select(row => row.Key)];
+        int passed = 0;
         byte[] head = HeadOf(scan.Index, scan.Prefix.Span, range.IsDescending);
         StoreCursor cursor = tables.Store.Scan([.. head, .. range.From.Span], [.. head, .. range.To.Span]);
         for (int bytes = 0; cursor.MoveNext();)
@@ -65,8 +67,15 @@ internal static class OrderedRows
             }
 
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
-            if (outdated.Count > 0 && outdated.Contains(ByteString.CopyFrom(entity)))
+            if (page.HasAllOutdated && StampRows.IsOutdated(tables, scan, page, entity.ToArray()))
             {
+                if (++passed > MaxOutdatedPassed)
+                {
+                    // The index is of no use here, so the reader goes through the states.
+                    page.HasAllOutdated = false;
+                    return;
+                }
+
                 continue;
             }
 

@@ -82,7 +82,10 @@ internal static class StampRows
         }
     }
 
-    /// <summary>Adds the states with the scan's outdated stamps to the page: all of them, or none if they are too many.</summary>
+    /// <summary>
+    /// Adds the states with the scan's outdated stamps to the page, in the order of their keys. If they are too many, it adds the next slice of
+    /// them, or none for a reader that takes no slices.
+    /// </summary>
     public static void ReadOutdated(EntityTables tables, Scan scan, ScanPage page)
     {
         if (scan.OutdatedStamps.Count == 0 || !page.HasAllStamps)
@@ -91,26 +94,60 @@ internal static class StampRows
         }
 
         int bytes = 0;
-        foreach (StampRow stamp in page.Stamps.Where(each => scan.OutdatedStamps.Contains(each.Stamp)))
+        foreach (byte[] entity in ListOutdated(tables, scan, page))
         {
-            byte[] prefix = EntityKeys.Index(Name, stamp.Stamp.Span, scan.Prefix.Span);
-            for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+            if (page.Outdated.Count == EntityRequests.MaxPageRows || bytes >= MaxOutdatedBytes)
             {
-                if (page.Outdated.Count == EntityRequests.MaxPageRows || bytes >= MaxOutdatedBytes)
+                if (!scan.HasOutdatedAfter)
                 {
                     page.Outdated.Clear();
                     return;
                 }
 
-                ReadOnlySpan<byte> entity = EntityKeys.EntityOf(row.Key);
-                page.Outdated.Add(EntityQueries.WithoutCallers(tables.RowOf(entity), entity));
-                bytes += entity.Length + page.Outdated[^1].State.Length;
+                page.OutdatedThrough = page.Outdated[^1].Key;
+                break;
             }
+
+            page.Outdated.Add(EntityQueries.WithoutCallers(tables.RowOf(entity), entity));
+            bytes += entity.Length + page.Outdated[^1].State.Length;
         }
 
         page.HasAllOutdated = true;
     }
 
-    private static bool IsIndexed(EntityTables tables, ReadOnlySpan<byte> entity, byte[] stamp) =>
+    /// <summary>Whether the entity's state has one of the scan's outdated stamps.</summary>
+    public static bool IsOutdated(EntityTables tables, Scan scan, ScanPage page, byte[] entity) =>
+        OutdatedIn(scan, page).Any(stamp => IsIndexed(tables, entity, stamp.Span));
+
+    private static IEnumerable<ByteString> OutdatedIn(Scan scan, ScanPage page) =>
+        page.Stamps.Select(row => row.Stamp).Where(scan.OutdatedStamps.Contains);
+
+    /// <summary>Merges the keys under the outdated stamps.</summary>
+    private static IEnumerable<byte[]> ListOutdated(EntityTables tables, Scan scan, ScanPage page)
+    {
+        var next = new PriorityQueue<StoreCursor, byte[]>(Comparer<byte[]>.Create(static (one, other) => one.AsSpan().SequenceCompareTo(other)));
+        byte[] from = scan.OutdatedAfter.Span.StartsWith(scan.Prefix.Span) ? [.. scan.OutdatedAfter.Span, 0] : scan.Prefix.ToByteArray();
+        byte[] to = EntityKeys.After(scan.Prefix.Span);
+        foreach (ByteString stamp in OutdatedIn(scan, page))
+        {
+            Advance(tables.Store.Scan(EntityKeys.Index(Name, stamp.Span, from), EntityKeys.Index(Name, stamp.Span, to)));
+        }
+
+        while (next.TryDequeue(out StoreCursor? cursor, out byte[]? entity))
+        {
+            yield return entity;
+            Advance(cursor);
+        }
+
+        void Advance(StoreCursor cursor)
+        {
+            if (cursor.MoveNext())
+            {
+                next.Enqueue(cursor, EntityKeys.EntityOf(cursor.Key).ToArray());
+            }
+        }
+    }
+
+    private static bool IsIndexed(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> stamp) =>
         tables.Store.TryGet(EntityKeys.Index(Name, stamp, entity), out _);
 }

@@ -133,7 +133,7 @@ public sealed class OutdatedStateTests
         internal static void KeepLastName(JsonObject json) => json["name"] = ((string)json["name"]!).Split(' ')[1];
     }
 
-    private sealed class SeenIds : IEntityReadFilter
+    internal sealed class SeenIds : IEntityReadFilter
     {
         public SortedSet<string> Ids { get; } = new(StringComparer.Ordinal);
 
