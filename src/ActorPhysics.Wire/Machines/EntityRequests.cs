@@ -195,7 +195,8 @@ internal static class EntityRequests
         }
     }
 
-    private static bool NeedsKeptStateVersion(Outcome outcome) => outcome is { Erases: true, Deleted: false } or { ChangedTogether.Count: > 0 };
+    private static bool NeedsKeptStateVersion(Outcome outcome) =>
+        outcome is { Erases: true, Deleted: false } or { ChangedTogether.Count: > 0 } || RepeatedWork.IsIn(outcome);
 
     private static bool NeedsProcessVersion(Outcome outcome) =>
         outcome.Steering != Steering.None || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.Message is { StepTag: not 0 }));
