@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Clustering;
+using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
@@ -33,6 +34,9 @@ public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers
 
     /// <summary>Registers what needs the system's services, just before the node starts.</summary>
     internal Action<PhysicsSetup, ActorSystem>? Complete { get; init; }
+
+    /// <summary>Fills <see cref="Effects"/> before any replica runs. It may ask for the node and its clients.</summary>
+    internal Action<PhysicsSetup, ActorSystem>? CompleteEffects { get; init; }
 }
 
 /// <summary>
@@ -40,16 +44,36 @@ public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers
 /// </summary>
 public sealed class ActorPhysics : ExtensionIdProvider<PhysicsNode>
 {
+    // The system whose node this thread is creating.
+    [ThreadStatic]
+    private static ActorSystem? _creating;
+
     public static new PhysicsNode Get(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
+        if (_creating == system)
+        {
+            throw new PhysicsConfigurationException(
+                "ConfigureMachines, or a state machine's constructor, asks for the EntityClient or the node, perhaps through another service. "
+                + "Both are made from the registered machines. Resolve that service later, inside the function that uses it.");
+        }
+
         return system.WithExtension<PhysicsNode, ActorPhysics>();
     }
 
     public override PhysicsNode CreateExtension(ExtendedActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
-        return new PhysicsNode(system, system.Settings.Setup.Get<PhysicsSetup>().GetOrElse(new PhysicsSetup(StateMachineRegistry.WithBuiltIns())));
+        PhysicsSetup setup = system.Settings.Setup.Get<PhysicsSetup>().GetOrElse(new PhysicsSetup(StateMachineRegistry.WithBuiltIns()));
+        _creating = system;
+        try
+        {
+            return new PhysicsNode(system, setup);
+        }
+        finally
+        {
+            _creating = null;
+        }
     }
 }
 

@@ -69,9 +69,10 @@ public static class ActorPhysicsHostingExtensions
 
         builder.AddSetup(new PhysicsSetup(StateMachineRegistry.WithBuiltIns())
         {
-            Complete = (setup, system) =>
+            Complete = (setup, system) => options.MachineRegistrations.ForEach(register => register(setup.Machines, ServicesOf(system))),
+            CompleteEffects = (setup, system) =>
             {
-                options.Registrations.ForEach(register => register(setup, ServicesOf(system)));
+                options.EffectRegistrations.ForEach(register => register(setup.Effects, ServicesOf(system)));
                 setup.Effects.AddRegistered(ServicesOf(system));
             },
         });

@@ -151,7 +151,9 @@ public sealed class ActorPhysicsOptions
 
     internal Dictionary<Type, MachineRegistration> MachineClasses { get; } = [];
 
-    internal List<Action<PhysicsSetup, IServiceProvider>> Registrations { get; } = [];
+    internal List<Action<StateMachineRegistry, IServiceProvider>> MachineRegistrations { get; } = [];
+
+    internal List<Action<EffectDeliverers, IServiceProvider>> EffectRegistrations { get; } = [];
 
     internal List<Action<ActorSystem, IActorRegistry>> EntityActors { get; } = [];
 
@@ -229,15 +231,15 @@ public sealed class ActorPhysicsOptions
     public ActorPhysicsOptions ConfigureMachines(Action<StateMachineRegistry, IServiceProvider> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
-        Registrations.Add((setup, services) => configure(setup.Machines, services));
+        MachineRegistrations.Add(configure);
         return this;
     }
 
-    /// <summary>Registers the deliverers of effects.</summary>
+    /// <summary>Registers the deliverers of effects. They may depend on the node's clients, which answer once this has returned.</summary>
     public ActorPhysicsOptions ConfigureEffects(Action<EffectDeliverers, IServiceProvider> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
-        Registrations.Add((setup, services) => configure(setup.Effects, services));
+        EffectRegistrations.Add(configure);
         return this;
     }
 

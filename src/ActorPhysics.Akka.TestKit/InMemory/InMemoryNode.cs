@@ -70,10 +70,14 @@ internal sealed class InMemoryNode(IServiceProvider services)
         Complete = (setup, system) =>
         {
             application.Complete?.Invoke(application, system);
-            parity.Run(PhysicsSettings.Read(system.Settings.Config));
             TestShards.ExpireKeysBy(setup.Time, setup.Machines);
-            Destinations.Fill(setup.Effects, [application.Effects, .. services.GetServices<StandIns>().Select(each => each.Deliverers)]);
             InMemoryRemoting.JoinItself(system);
+        },
+        CompleteEffects = (setup, system) =>
+        {
+            application.CompleteEffects?.Invoke(application, system);
+            parity.Run(PhysicsSettings.Read(system.Settings.Config));
+            Destinations.Fill(setup.Effects, [application.Effects, .. services.GetServices<StandIns>().Select(each => each.Deliverers)]);
         },
     };
 }

@@ -228,7 +228,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 break;
             case JournalProbe.Fit:
                 PhysicsJournal.OfferSqlite(Context, _settings);
-                _ = _manifest.CheckAsync().PipeTo(Self, success: static () => OpenRegistry.Instance);
+                _ = PrepareAsync(Context.System).PipeTo(Self, success: static () => OpenRegistry.Instance);
                 break;
             case OpenRegistry:
                 (PhysicsSettings settings, ulong former, string system) = (_settings, _registryIncarnation, _roster.SystemName);
@@ -273,6 +273,16 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     }
 
     private PersistentGroup? Find(GroupId group) => (PersistentGroup?)_core?.Replicas.Find(group);
+
+    private async Task PrepareAsync(ActorSystem system)
+    {
+        await _manifest.CheckAsync().ConfigureAwait(false);
+        if (_setup.CompleteEffects is { } complete)
+        {
+            // The thread that created the node may be in the middle of resolving a destination's service. Another thread can wait for that.
+            await Task.Run(() => complete(_setup, system), _stopping.Token).ConfigureAwait(false);
+        }
+    }
 
     private void OnRegistryOpened(RegistryOpened opened)
     {

@@ -33,7 +33,6 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly NodeClock _clock;
-    private readonly EffectDeliverers _effects;
     private readonly IDiskListener? _disk;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EntityHost _entities;
@@ -65,7 +64,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _logger = loggers.CreateLogger("ActorPhysics.Node");
         _time = time ?? TimeProvider.System;
         _clock = new NodeClock(_time);
-        _effects = effects ?? new EffectDeliverers();
+        Effects = effects ?? new EffectDeliverers();
         _disk = disk;
         _client = new(() => NodeLinkConnection.Connect(_options, _clock, () => Address is null ? null : _core));
         _entities = new EntityHost(machines, services, () => _client.Value);
@@ -81,6 +80,9 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     /// <summary>Ends with the node: without a fault after <see cref="StopAsync"/>, with one when the node had to give up.</summary>
     public Task Completion => _ended.Task;
+
+    /// <summary>Read when the node starts.</summary>
+    internal EffectDeliverers Effects { get; set; }
 
     /// <summary>Recovers the replicas and begins to serve. Blocking work happens before the first message is heard.</summary>
     /// <exception cref="NodeStartException">The configuration or the data folder does not allow it; nothing was changed.</exception>
@@ -242,7 +244,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             Entities = _entities,
             UsesEntities = _entities.HasClient,
         };
-        _core = new NodeCore(withEntities, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
+        _core = new NodeCore(withEntities, local, _machines, Effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);
         _core.Ports.Entities!.AnnounceStorage(_core);
 

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Storage;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -10,14 +11,16 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>A node in a generic host: it starts and stops with the host, and stops the host when it has to give up.</summary>
 internal sealed class NodeHostedService(
     NodeOptions options, StateMachineRegistry machines, ILoggerFactory loggers, IHostApplicationLifetime lifetime, TimeProvider time,
-    EffectDeliverers effects, IServiceProvider services, IDiskListener? disk = null) : BackgroundService
+    IServiceProvider services, IDiskListener? disk = null) : BackgroundService
 {
-    private readonly Node _node = new(options, machines, loggers, time, effects, disk, services);
+    private readonly Node _node = new(options, machines, loggers, time, effects: null, disk, services);
 
     public Node Node => _node;
 
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
+        // A destination may depend on the node's client, and so on this service.
+        _node.Effects = services.GetRequiredService<EffectDeliverers>();
         await _node.StartAsync(cancellationToken).ConfigureAwait(false);
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
     }
