@@ -311,7 +311,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             {
                 Marks = marks,
             };
-            _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
+            _timeout = shard.Loop.SetTimer(shard.Loop.Now + Runtime.Caller.AllowBreakpoints(HandlerRun.Limit), this, tag: 0);
             Runtime.RunHandlers(_running.Start);
         }
 

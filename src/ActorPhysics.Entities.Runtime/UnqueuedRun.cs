@@ -26,7 +26,7 @@ internal abstract class UnqueuedRun<TAnswer>(EntityShard shard, PendingCall call
 
     public void Start()
     {
-        _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
+        _timeout = shard.Loop.SetTimer(shard.Loop.Now + Runtime.Caller.AllowBreakpoints(HandlerRun.Limit), this, tag: 0);
         Runtime.RunHandlers(() => _ = RunAndEndAsync());
     }
 

@@ -40,7 +40,7 @@ public sealed class EntityClient
     internal EntityTypes Types { get; }
     internal HandlerServices Services { get; }
     internal CrashGuard Crashes { get; init; } = new();
-    internal TimeSpan Timeout { get; private set; }
+    internal TimeSpan Timeout { get => Caller.AllowBreakpoints(field); private set; }
 
     /// <summary>Whether a transaction may commit after a failed call that its body has handled.</summary>
     internal bool FollowsFailures { get; set; } = TaskObservation.IsReliable;

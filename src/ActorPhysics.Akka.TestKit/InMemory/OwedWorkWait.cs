@@ -16,7 +16,7 @@ internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services)
     public async Task RunAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(timeout);
+        limit.CancelAfter(TestAccess.AllowBreakpoints(timeout));
         try
         {
             await CatchUpAsync(limit.Token).ConfigureAwait(false);

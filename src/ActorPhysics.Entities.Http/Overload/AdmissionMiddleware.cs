@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorPhysics.Entities;
 using ActorPhysics.Entities.Overload;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -20,7 +21,10 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
     private readonly ConcurrentDictionary<object, RouteGates> _routes = [];
     private readonly Func<string, Visit, AdmissionGate> _newGate = AdmissionGate.FactoryFor(budget, clock);
 
-    public async Task InvokeAsync(HttpContext http)
+    /// <summary>A breakpoint would look like overload.</summary>
+    public Task InvokeAsync(HttpContext http) => Debugging.IsOn ? next(http) : AdmitAsync(http);
+
+    private async Task AdmitAsync(HttpContext http)
     {
         object key = KeyOf(http);
         var visit = new Visit(clock);

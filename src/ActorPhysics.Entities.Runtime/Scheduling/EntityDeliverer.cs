@@ -43,7 +43,7 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         AttemptResult result;
         try
         {
-            Reply<ReadOnlyMemory<byte>> response = await SendAsync(call, attempt.Policy.Timeout).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> response = await SendAsync(call, caller.AllowBreakpoints(attempt.Policy.Timeout)).ConfigureAwait(false);
             result = ResultOf(attempt, CallReply.Parser.ParseFrom(response.Result.Span));
         }
         catch (Exception fault)

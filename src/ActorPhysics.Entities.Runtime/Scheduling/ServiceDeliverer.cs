@@ -36,12 +36,13 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         bool isWhole = earlier?.IsWhole ?? item.Attempts == 0;
         bool isSetAside = false;
 
+        TimeSpan timeout = runtime.Caller.AllowBreakpoints(attempt.Policy.Timeout);
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
         EffectDelivery delivery = call.ToDelivery(Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1)) with
         {
             History = call.WantsAnswer ? history : null,
             KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
-            Timeout = untilDeadline < attempt.Policy.Timeout ? untilDeadline : null,
+            Timeout = untilDeadline < timeout ? untilDeadline : timeout,
             Trace = item.Call.Message.Context.ToTrace(),
             Guard = GuardAsync,
         };

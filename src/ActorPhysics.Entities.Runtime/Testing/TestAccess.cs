@@ -26,5 +26,8 @@ public static class TestAccess
     /// <summary>Null for a deliverer that takes all types.</summary>
     internal static IEnumerable<Type>? RequestsOf(IEffectDeliverer? deliverer) => (deliverer as ServiceRoutes)?.Requests;
 
+    /// <inheritdoc cref="Debugging.Extend"/>
+    internal static TimeSpan AllowBreakpoints(TimeSpan limit) => Debugging.Extend(limit);
+
     internal static string? ObstacleToDisk(StateMachineDefinition machine) => machine.ObstacleToDisk() ?? NodeStore.Obstacle;
 }

@@ -51,7 +51,12 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     public ClientRuntime Runtime => client.Options.Runtime;
 
+    private bool IsDebugged => Debugging.IsOn && !Runtime.IsSimulated;
+
     private long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>As <see cref="Debugging.Extend"/>, except in the simulator, where a seed must run the same under a debugger.</summary>
+    public TimeSpan AllowBreakpoints(TimeSpan limit) => IsDebugged ? Debugging.Extend(limit) : limit;
 
     /// <param name="origin">With the idempotency key, if there is one.</param>
     public ValueTask<CallReply> CallAsync(ByteString key, Message message, Origin origin, TimeSpan timeout, CancellationToken cancellation) =>
@@ -199,5 +204,10 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         origin.SentAt = Math.Max((ulong)Math.Max(1, NowMs), _shardTime.Now?.UnixMilliseconds ?? 0);
         origin.Sequence = call.Sequence;
         origin.CompletedThrough = _open.CompletedThrough(key);
+        if (IsDebugged)
+        {
+            // The shard counts the call's age, and the life of its receipt, from this time.
+            origin.SentAt += (ulong)Debugging.LongestPause.TotalMilliseconds;
+        }
     }
 }

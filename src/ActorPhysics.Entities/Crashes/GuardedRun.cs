@@ -30,7 +30,8 @@ internal sealed class GuardedRun(CrashGuard guard, Work work, bool isTrial)
     public void EnterThread()
     {
         // A shared service that the work has started may keep its execution context for good.
-        if (!_hasFinished)
+        // A debugger that is stopped at a breakpoint kills the process, which would count against the work.
+        if (!_hasFinished && !Debugging.IsOn)
         {
             guard.Slots?.Own?.Enter(this);
             guard.WakeWatcher();

@@ -140,7 +140,8 @@ internal sealed class EntityCopy(ByteString key)
         var query = new EntityRequest { Key = key, Items = read };
         try
         {
-            Reply<ReadOnlyMemory<byte>> page = await caller.AskShardAsync(query, HandlerRun.Limit, CancellationToken.None).ConfigureAwait(false);
+            TimeSpan limit = caller.AllowBreakpoints(HandlerRun.Limit);
+            Reply<ReadOnlyMemory<byte>> page = await caller.AskShardAsync(query, limit, CancellationToken.None).ConfigureAwait(false);
             return ItemPage.Parser.ParseFrom(page.Result.Span);
         }
         catch (OutcomeUnknownException)

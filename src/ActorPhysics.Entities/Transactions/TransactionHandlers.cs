@@ -21,9 +21,10 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
     public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(EntityType type, ByteString key, StoredState state, Message message)
     {
         // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
+        TimeSpan longest = entities.Caller.AllowBreakpoints(HandlerRun.Limit);
 #pragma warning disable MA0042 // DisposeAsync waits for the callback, and this method may continue inside it.
-        using ITimer? limit = TimeLimit.Finite(entities.Timeout) > HandlerRun.Limit
-            ? entities.Caller.Clock.CreateTimer(_ => AbandonBody(), state: null, HandlerRun.Limit, Timeout.InfiniteTimeSpan)
+        using ITimer? limit = TimeLimit.Finite(entities.Timeout) > longest
+            ? entities.Caller.Clock.CreateTimer(_ => AbandonBody(), state: null, longest, Timeout.InfiniteTimeSpan)
             : null;
 #pragma warning restore MA0042
 

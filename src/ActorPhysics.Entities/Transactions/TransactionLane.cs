@@ -143,7 +143,7 @@ internal sealed class TransactionLane(EntityCaller caller)
     private async Task<TransactionOutcome> ExecuteAsync(List<TransactionStep> steps, List<Seat> seats)
     {
         TransactionOutcome outcome = await caller.Transactions.ExecuteAsync(steps, ShardTime).ConfigureAwait(false);
-        var asking = new TimeLimit(caller.Clock, LongestAsking);
+        var asking = new TimeLimit(caller.Clock, caller.AllowBreakpoints(LongestAsking));
         while (outcome.Fate == TransactionFate.Unknown && !asking.IsPast && seats.Exists(seat => !seat.Deadline.IsPast))
         {
             await caller.Runtime.DelayAsync(TurnTime, caller.Clock, CancellationToken.None).ConfigureAwait(false);
