@@ -123,7 +123,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         {
             Outcome outcome = batch.Commit.Outcomes[i];
             outcome.Reply = _calls[i].HasKey ? FilterRefusals.ToStored(outcome.Reply) : outcome.Reply;
-            RepeatCheck.Mark(Runtime, _calls[i], outcome.Reply);
+            RepeatCheck.Mark(Runtime, _calls[i], outcome.Reply, batch.MachineVersion);
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;

@@ -15,16 +15,16 @@ internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply
     protected override CallReply TimedOut => Withheld("A filter did not return in time.");
 
     /// <summary>Notes the call's tenant and request values in a reply that is stored under its key.</summary>
-    public static void Mark(EntityRuntime runtime, PendingCall call, CallReply reply)
+    public static void Mark(EntityRuntime runtime, PendingCall call, CallReply reply, int machineVersion)
     {
         if (IsGuarded(runtime, call, reply))
         {
-            ReceiptMarks.Write(reply, MarkOf(call));
+            ReceiptMarks.Write(reply, MarkOf(runtime, call), machineVersion);
         }
     }
 
     public static bool IsNeeded(EntityRuntime runtime, PendingCall call, CallReply first) =>
-        IsGuarded(runtime, call, first) && ReceiptMarks.Read(first) != MarkOf(call);
+        IsGuarded(runtime, call, first) && !MarkOf(runtime, call).Equals(ReceiptMarks.Read(first));
 
     protected override async Task<CallReply> RunAsync()
     {
@@ -50,20 +50,18 @@ internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply
     private static bool IsGuarded(EntityRuntime runtime, PendingCall call, CallReply reply) =>
         runtime.Services.HasFilters && call.HasKey && call.Call.Repair is null && reply.Kind is ReplyKind.Done or ReplyKind.Refused;
 
-    private static string MarkOf(PendingCall call)
+    private static CallerMark MarkOf(EntityRuntime runtime, PendingCall call)
     {
         IReadOnlyDictionary<string, string> values = call.Call.Message.Context.ToValues();
-        return $"{ReceiptMarks.HashOfTenant(values)} {ReceiptMarks.HashOf(values)}";
+        return new() { Tenant = ReceiptMarks.HashOfTenant(runtime.Caller.Tenants.TenantIn(values)), AllValues = ReceiptMarks.HashOf(values) };
     }
-
-    private static string TenantIn(string mark) => mark.Split(' ')[0];
 
     /// <summary>A refusal would say that the request has not taken effect, and the first call may have been this caller's.</summary>
     private static CallReply Withheld(string reason) =>
         Outcomes.ReplyOf(new EntityException(EntityFailure.KeyReused, $"The idempotency key is in use, and this caller cannot repeat it: {reason}"));
 
     private bool IsOfOtherTenant() =>
-        TenantIn(ReceiptMarks.Read(first)) is { Length: > 0 } owner && TenantIn(MarkOf(Pending)) is { Length: > 0 } caller && owner != caller;
+        ReceiptMarks.Read(first)?.Tenant is { Length: > 0 } owner && MarkOf(Runtime, Pending).Tenant is { Length: > 0 } caller && owner != caller;
 
     private async ValueTask FilterAsync()
     {

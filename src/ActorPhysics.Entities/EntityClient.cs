@@ -24,7 +24,8 @@ public sealed class EntityClient
 
     internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services, bool isOfNode = false)
     {
-        Caller = new EntityCaller(client) { IsOfNode = isOfNode, SaysRunsOnNodes = types.HasOnlyContracts };
+        TenantRule tenants = services?.GetService(typeof(TenantRule)) as TenantRule ?? TenantRule.ByConvention;
+        Caller = new EntityCaller(client) { IsOfNode = isOfNode, SaysRunsOnNodes = types.HasOnlyContracts, Tenants = tenants };
         ConsumerGauges.Watch(Caller, Caller.Consumers.Read);
         Types = types;
         Services = new HandlerServices(services, client.Options.Clock)
@@ -145,7 +146,7 @@ public sealed class EntityClient
 
     /// <inheritdoc cref="TransactAsync{T}(Func{EntityTransaction, Task{T}}, CancellationToken)"/>
     /// <param name="idempotencyKey">
-    /// For at least 24 hours, a repeat under this key gets the first result or refusal. All transactions with the same request value <c>tenant</c>
+    /// For at least 24 hours, a repeat under this key gets the first result or refusal. All transactions of one tenant
     /// share one set of keys.
     /// </param>
     /// <param name="request">What the caller asks for, such as the body of an HTTP request. Another one under the same key is refused.</param>
@@ -158,7 +159,7 @@ public sealed class EntityClient
         // The name of an anonymous type changes from build to build.
         Type type = request.GetType();
         RequestFingerprint? keyed = idempotencyKey is null ? null : new(idempotencyKey, type.Name.StartsWith('<') ? "" : type.Name, request);
-        var runner = new TransactionRunner<T>(this, body, keyed is null ? null : new TransactionKey(Caller, keyed), cancellation);
+        var runner = new TransactionRunner<T>(this, body, keyed is null ? null : new TransactionKey(this, keyed), cancellation);
         try
         {
             return await runner.RunAsync().ConfigureAwait(false);

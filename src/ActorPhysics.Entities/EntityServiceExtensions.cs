@@ -1,4 +1,5 @@
 using ActorPhysics.Client;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Types;
 using Microsoft.Extensions.DependencyInjection;
@@ -27,6 +28,14 @@ public static class EntityServiceExtensions
             .AddSingleton(_ => new RemoteConnection(new ActorPhysicsClient(ActorPhysicsClient.CreateCore(options))))
             .AddSingleton(provider => EntityClient.Remote(provider.GetRequiredService<RemoteConnection>().Client, provider));
     }
+
+    /// <summary>
+    /// Names the <see cref="RequestValues">request value</see> that holds the tenant, so that each tenant has its own idempotency keys. Call it
+    /// alike on the nodes and in each front end. See docs/entities-context.md.
+    /// </summary>
+    /// <param name="name">Exactly as it is set. Null says that the application has no tenants.</param>
+    public static IServiceCollection UseTenantValue(this IServiceCollection services, string? name) =>
+        services.AddSingleton(new TenantRule(IsDeclared: true, name is null ? null : Names.Require(name, "request value's name")));
 
     /// <summary>
     /// Runs <see cref="EntityEvents{TEvent}.ConsumeAsync"/> in the background. After a failure it logs, pauses and goes on from the same event.

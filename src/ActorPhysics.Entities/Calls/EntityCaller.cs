@@ -39,6 +39,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Whether this is a node's own client, so that its transactions run the nodes' code.</summary>
     public bool IsOfNode { get; init; }
 
+    public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
+
     /// <summary>Whether its loads say that the handlers run on a node. A node of an earlier release refuses such a load.</summary>
     public bool SaysRunsOnNodes { get; set; }
 

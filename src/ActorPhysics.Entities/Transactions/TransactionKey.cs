@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Transactions;
 
@@ -12,7 +13,7 @@ namespace ActorPhysics.Entities.Transactions;
 /// Reads and writes the receipts of a transaction's idempotency key. Each tenant has a receipt of its own. Callers without a tenant, and release
 /// 0.4.0, use the shared one, where the first tenant leaves a copy. See docs/design/tenants.md.
 /// </summary>
-internal sealed class TransactionKey
+internal sealed partial class TransactionKey
 {
     // The marks of the shared receipt. One of release 0.4.0 has none.
     private const string TenantsCopy = "t";
@@ -22,28 +23,35 @@ internal sealed class TransactionKey
 
     private readonly IReadOnlyDictionary<string, string> _values = RequestValues.All;
     private readonly EntityCaller _caller;
+    private readonly ILogger? _logger;
     private readonly RequestFingerprint _fingerprint;
     private readonly Origin _shared;
     private readonly ByteString? _tenantsReceipt;
     private bool _isSharedTaken;
 
-    public TransactionKey(EntityCaller caller, RequestFingerprint fingerprint)
+    public TransactionKey(EntityClient entities, RequestFingerprint fingerprint)
     {
-        _caller = caller;
+        _caller = entities.Caller;
+        _logger = entities.Services.Flows.Logger;
         _fingerprint = fingerprint;
         _shared = fingerprint.NewOrigin();
         KeyOwner.Claim(_shared);
-        _tenantsReceipt = TenantsReceiptOf(_shared.Receipt);
+        _tenantsReceipt = TenantsReceiptOf(_caller, _shared.Receipt);
     }
 
     private static CallReply OfOtherCaller => Outcomes.ReplyOf(new EntityException(
         EntityFailure.KeyReused,
-        "The idempotency key was used under other request values. Callers have keys of their own only if each sets the request value 'tenant'."));
+        "The idempotency key was used under other request values. Callers have keys of their own only if each has a tenant: see UseTenantValue."));
+
+    private static CallReply OfUnknownTenant => Outcomes.ReplyOf(new EntityException(
+        EntityFailure.KeyReused,
+        "The idempotency key was used under ActorPhysics 0.4.0, which recorded no tenant. If it was this caller's, it may have taken effect."));
 
     /// <summary>Returns the current tenant's stored reply, or else the shared one; null if there is neither.</summary>
     public static async Task<CallReply?> FindAsync(EntityCaller caller, ByteString receipt, TimeSpan timeout, CancellationToken cancellation)
     {
-        (Receipt? own, Receipt? shared) = await ReadAsync(caller, receipt, TenantsReceiptOf(receipt), timeout, cancellation).ConfigureAwait(false);
+        ByteString? ofTenant = TenantsReceiptOf(caller, receipt);
+        (Receipt? own, Receipt? shared) = await ReadAsync(caller, receipt, ofTenant, timeout, cancellation).ConfigureAwait(false);
         return (own ?? shared)?.Reply;
     }
 
@@ -73,7 +81,7 @@ internal sealed class TransactionKey
         var commit = new Commit();
         if (_tenantsReceipt is null)
         {
-            ReceiptMarks.Write(reply, string.Join(' ', [NoTenant, .. HashesOfIdPrefixes(seen)]));
+            ReceiptMarks.WriteText(reply, string.Join(' ', [NoTenant, .. HashesOfIdPrefixes(seen)]));
             commit.Outcomes.Add(new Outcome { Origin = _shared, Reply = reply });
         }
         else
@@ -89,8 +97,8 @@ internal sealed class TransactionKey
         return TransactionStep.Do(_caller.Space, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
     }
 
-    private static ByteString? TenantsReceiptOf(ByteString shared) => ReceiptMarks.HashOfTenant(RequestValues.All) is { Length: > 0 } tenant
-        ? ByteString.CopyFromUtf8($"{shared.ToStringUtf8()}/{tenant}")
+    private static ByteString? TenantsReceiptOf(EntityCaller caller, ByteString shared) => caller.Tenants.TenantIn(RequestValues.All) is { } tenant
+        ? ByteString.CopyFromUtf8($"{shared.ToStringUtf8()}/{ReceiptMarks.HashOfTenant(tenant)}")
         : null;
 
     private static async Task<(Receipt? Own, Receipt? Shared)> ReadAsync(
@@ -110,7 +118,7 @@ internal sealed class TransactionKey
     private static CallReply CopyOf(CallReply reply)
     {
         CallReply copy = reply.Json.Length <= MaxCopiedBytes ? reply.Clone() : new CallReply(reply) { Json = ByteString.Empty, IsErased = true };
-        ReceiptMarks.Write(copy, TenantsCopy);
+        ReceiptMarks.WriteText(copy, TenantsCopy);
         return copy;
     }
 
@@ -140,10 +148,10 @@ internal sealed class TransactionKey
 
     private CallReply? JudgeShared(Receipt shared)
     {
-        string[] mark = ReceiptMarks.Read(shared.Reply).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        string[] mark = ReceiptMarks.ReadText(shared.Reply).Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (mark is [])
         {
-            return ReplyIn(shared);
+            return _tenantsReceipt is null ? ReplyIn(shared) : JudgeUnmarked(shared);
         }
 
         if (_tenantsReceipt is not null)
@@ -157,10 +165,32 @@ internal sealed class TransactionKey
         return mark[0] == NoTenant && hasSamePrefixes ? ReplyIn(shared) : OfOtherCaller;
     }
 
-    /// <summary>A request value with which every id begins is most likely a tenant under another name.</summary>
+    /// <summary>Nothing tells this tenant's repeat from another's request. Programs that declare no tenant rely on getting the reply.</summary>
+    private CallReply JudgeUnmarked(Receipt shared)
+    {
+        if (_caller.Tenants.IsDeclared)
+        {
+            return OfUnknownTenant;
+        }
+
+        if (_logger is not null)
+        {
+            KeyHasNoTenant(_logger, _shared.Receipt.ToStringUtf8()[1..]);
+        }
+
+        return ReplyIn(shared);
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A transaction did not run, because its key {Key} was used under ActorPhysics 0.4.0, perhaps by another tenant. "
+            + "Call UseTenantValue to refuse such a caller instead of giving it the first result")]
+    private static partial void KeyHasNoTenant(ILogger logger, string key);
+
+    /// <summary>Unless the tenant is declared, a request value with which every id begins is most likely one.</summary>
     private IEnumerable<string> HashesOfIdPrefixes(EntityCopy[] seen)
     {
-        if (_values.Count == 0)
+        if (_values.Count == 0 || _caller.Tenants.IsDeclared)
         {
             return [];
         }

@@ -147,7 +147,8 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            int needed = NeedsProcessVersion(outcome) ? ProcessVersion
+            int needed = outcome.Reply?.Caller is not null ? KeptStateVersion
+                : NeedsProcessVersion(outcome) ? ProcessVersion
                 : NeedsTombstoneVersion(outcome) ? TombstoneVersion
                 : NeedsEventsVersion(outcome) ? EventsVersion
                 : outcome.HasPatch || outcome.Collections.Count > 0 ? PatchVersion

@@ -32,6 +32,8 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
 
     public static TheoryData<string> DetourNames => [.. Detours.Keys];
 
+    internal static bool MayCatchFailures => Environment.Version.Major == 10;
+
     private EntityClient Entities => node.Cluster.EntitiesOf(1);
 
     [Theory]
@@ -80,10 +82,10 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         {
             // WhenAny does not observe the failure.
             await Assert.ThrowsAsync<RefusedException>(() => TransactAsync(work => Task.WhenAny(work)));
-            await TransactAsync(work => Assert.ThrowsAnyAsync<Exception>(() => work));
+            await AfterCatchAsync(TransactAsync(work => Assert.ThrowsAnyAsync<Exception>(() => work)));
         }
 
-        Assert.Equal(10, await CentsAsync());
+        Assert.Equal(MayCatchFailures ? 10 : null, await CentsAsync());
     }
 
     [Fact]
@@ -247,15 +249,15 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
     [Fact]
     public async Task A_task_that_has_no_part_in_the_calls_may_fail_or_go_on()
     {
-        await Entities.TransactAsync(async transaction =>
+        await AfterCatchAsync(Entities.TransactAsync(async transaction =>
         {
             _ = WaitForeverAsync();
             await Task.WhenAny(FailAsync());
             await Assert.ThrowsAsync<RefusedException>(() => DebitAsync(transaction.Get<Wallet>(_id)));
             await transaction.Get<Wallet>(_id).AskAsync(new Add(7));
-        });
+        }));
 
-        Assert.Equal(7, await CentsAsync());
+        Assert.Equal(MayCatchFailures ? 7 : null, await CentsAsync());
 
         static async Task WaitForeverAsync()
         {
@@ -285,16 +287,16 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
     [Fact]
     public async Task Refusals_that_the_body_has_caught_let_it_commit()
     {
-        await Entities.TransactAsync(async transaction =>
+        await AfterCatchAsync(Entities.TransactAsync(async transaction =>
         {
             EntityRef wallet = transaction.Get<Wallet>(_id);
             await Assert.ThrowsAsync<RefusedException>(() => wallet.AskAsync(new Add(-1)));
             await Assert.ThrowsAsync<RefusedException>(() => Task.WhenAll(DebitAsync(wallet), DebitAsync(wallet)));
             Assert.Throws<AggregateException>(DebitAsync(wallet).Wait);
             await wallet.AskAsync(new Add(7));
-        });
+        }));
 
-        Assert.Equal(7, await CentsAsync());
+        Assert.Equal(MayCatchFailures ? 7 : null, await CentsAsync());
     }
 
     [Fact]
@@ -412,6 +414,19 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
             waiting.SetResult(work);
             return work;
         }
+    }
+
+    /// <summary>A transaction whose body has caught a failure commits on .NET 10, and names the remedy on a later runtime.</summary>
+    private static async Task AfterCatchAsync(Task transaction)
+    {
+        if (MayCatchFailures)
+        {
+            await transaction;
+            return;
+        }
+
+        InvalidOperationException abort = await Assert.ThrowsAsync<InvalidOperationException>(() => transaction);
+        Assert.Contains(nameof(EntityRef.AskOrRefusalAsync), abort.Message, StringComparison.Ordinal);
     }
 
     private static void BlockOnDebit(EntityRef wallet) => DebitAsync(wallet).Wait();

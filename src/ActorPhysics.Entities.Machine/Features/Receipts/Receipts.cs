@@ -19,7 +19,7 @@ internal static class Receipts
     // Fewer bytes of old replies stay in an entity's row until its next change.
     private const int SweptFromBytes = 256;
 
-    public static bool HasData(CallReply reply) => !reply.IsErased && (!reply.Json.IsEmpty || reply.Reason.Length > 0);
+    public static bool HasData(CallReply reply) => !reply.IsErased && (!reply.Json.IsEmpty || reply.Reason.Length > 0 || reply.Caller is not null);
 
     /// <summary>What a call gets in place of being run; null if it is new.</summary>
     /// <param name="isOtherRequest">Whether its idempotency key was used for another request.</param>

@@ -75,7 +75,7 @@ internal sealed class ReceiptsFeature : Feature
     }
 
     private static CallReply Erased(CallReply reply) =>
-        new(reply) { Json = ByteString.Empty, Reason = reply.Kind == ReplyKind.Done ? "" : Receipts.ErasedRefusal, IsErased = true };
+        new(reply) { Json = ByteString.Empty, Reason = reply.Kind == ReplyKind.Done ? "" : Receipts.ErasedRefusal, Caller = null, IsErased = true };
 
     private static byte[] ReceiptsOf(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Receipts, entity, []);
 }

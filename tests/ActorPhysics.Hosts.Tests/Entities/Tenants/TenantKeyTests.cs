@@ -1,9 +1,12 @@
 using System.Security.Claims;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Tenants;
 
@@ -60,6 +63,47 @@ public sealed class TenantKeyTests(Books books)
     }
 
     [Fact]
+    public async Task A_declared_tenant_has_its_own_keys_whatever_its_name_and_its_ids()
+    {
+        Connect(services => services.UseTenantValue("shop"));
+
+        Assert.Equal("all has 5", await TransactAsync("shop=acme", "all"));
+        Assert.Equal("all has 10", await TransactAsync("shop=bolt", "all"));
+        Assert.Equal("all has 5", await TransactAsync("shop=acme tenant=other", "all"));
+    }
+
+    [Theory]
+    [InlineData("shop", KeyReused)]
+    [InlineData("tenant", "acme has 5")]
+    public async Task A_repeat_across_the_declaration_of_the_tenant_does_not_run_again(string name, string expected)
+    {
+        await TransactAsync($"{name}=acme", "acme");
+        Connect(services => services.UseTenantValue(name));
+
+        Assert.Equal(expected, await TransactAsync($"{name}=acme", "acme"));
+    }
+
+    [Fact]
+    public async Task An_application_that_declares_no_tenant_has_none_guessed()
+    {
+        Connect(services => services.UseTenantValue(name: null));
+
+        Assert.Equal("all has 5", await TransactAsync("region=all", "all"));
+        Assert.Equal("all has 5", await TransactAsync("region=north", "all"));
+    }
+
+    [Fact]
+    public Task A_calls_mark_has_a_field_of_its_own_once_the_shard_knows_it() => HostCluster.UntilAsync(async () =>
+    {
+        EntityRef ledger = _entities.Get("ledger", $"acme:{Guid.NewGuid()}");
+        await TryAsync("tenant=acme", () => ledger.AskAsync(new Book(5), _key));
+        var stored = await _entities.Caller.ReadReceiptAsync(
+            ByteString.CopyFromUtf8(ledger.ToString()), ByteString.CopyFromUtf8($"k{_key}"), _entities.Timeout, CancellationToken.None);
+        var commit = new EntityRequest { Commit = new Commit { Outcomes = { new Outcome { Reply = stored!.Reply } } } };
+        return stored.Reply is { Reason: "", Caller.Tenant: not "" } && EntityRequests.VersionOf(commit) == EntityRequests.KeptStateVersion;
+    });
+
+    [Fact]
     public async Task A_transaction_that_release_0_4_0_has_recorded_does_not_run_again()
     {
         Origin origin = new RequestFingerprint(_key, nameof(Book), new Book(5)).NewOrigin();
@@ -67,7 +111,15 @@ public sealed class TenantKeyTests(Books books)
         var commit = new EntityRequest { Key = ReceiptsOfKey, Commit = new Commit { Outcomes = { recorded } } };
         await _entities.Caller.AskShardAsync(commit, _entities.Timeout, CancellationToken.None);
 
+        var logged = new TaskCompletionSource<string>();
+        Connect(services => services.AddSingleton<ILoggerFactory>(_ => new AsyncHandlerTests.Log(logged)));
         Assert.Equal("first", await TransactAsync("tenant=acme", "acme"));
+        Assert.True(logged.Task.IsCompleted);
+
+        // It may be another tenant's.
+        Connect(services => services.UseTenantValue("tenant"));
+        Assert.Equal(KeyReused, await TransactAsync("tenant=acme", "acme"));
+        Assert.Equal("first", await TransactAsync("", "acme"));
     }
 
     [Theory]
@@ -95,10 +147,18 @@ public sealed class TenantKeyTests(Books books)
         Assert.Equal("acme has 5", await AskAsync("tenant=acme", "acme"));
 
         Assert.Equal("not yours", await TransactAsync("tenant=acme user=eve", "acme"));
-        Assert.Equal("not yours", await TryAsync("tenant=acme user=eve", CatchRefusalInBodyAsync));
+        Assert.Equal("not yours", await TryAsync("tenant=acme user=eve", TakeRefusalInBodyAsync));
+        if (AsyncTransactionTests.MayCatchFailures)
+        {
+            Assert.Equal("not yours", await TryAsync("tenant=acme user=eve", CatchRefusalInBodyAsync));
+        }
+
         Assert.Equal("acme has 10", await TransactAsync("tenant=acme user=ann", "acme"));
 
         Task<string> CatchRefusalInBodyAsync() => _entities.TransactAsync(_key, new Book(5), each => TryAsync("", () => BookAsync(each, "acme")));
+
+        Task<string> TakeRefusalInBodyAsync() => _entities.TransactAsync(
+            _key, new Book(5), async each => (await each.Get("ledger", $"acme:{_key}").AskOrRefusalAsync(new Book(5))).Refusal!.Message);
     }
 
     [Fact]
@@ -160,6 +220,9 @@ public sealed class TenantKeyTests(Books books)
             return $"{failure.Failure}";
         }
     }
+
+    private void Connect(Func<IServiceCollection, IServiceCollection> add) =>
+        _entities = EntityClient.Remote(_entities.Caller.Client, add(new ServiceCollection()).BuildServiceProvider()).WithTimeout(_entities.Timeout);
 
     private Task<string> BookAsync(EntityTransaction transaction, string owner, long cents = 5) =>
         transaction.Get("ledger", $"{owner}:{_key}").AskAsync(new Book(cents));
