@@ -15,7 +15,7 @@ namespace ActorPhysics.Akka.Testing.InMemory;
 /// </summary>
 internal sealed class NodeStart
 {
-    private static TimeSpan Timeout => TestAccess.AllowBreakpoints(TimeSpan.FromMinutes(1));
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     // Used on the node's loop: the spaces whose command is under way.
     private readonly HashSet<string> _ordered = new(StringComparer.Ordinal);
