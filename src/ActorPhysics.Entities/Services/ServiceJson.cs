@@ -1,4 +1,6 @@
+using System.Collections;
 using System.Reflection;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -9,7 +11,10 @@ namespace ActorPhysics.Entities.Services;
 /// <summary>The JSON of other systems. It is read by System.Text.Json, which is kept from dropping or inventing a value. Thread-safe.</summary>
 internal sealed class ServiceJson(JsonSerializerOptions options)
 {
-    private readonly JsonSerializerOptions _reading = new(options)
+    // A cycle has no innermost member.
+    private const int MaxPathDepth = 8;
+
+    private readonly JsonSerializerOptions _reading = new(Completed(options))
     {
         AllowDuplicateProperties = false,
         AllowOutOfOrderMetadataProperties = true,
@@ -19,7 +24,7 @@ internal sealed class ServiceJson(JsonSerializerOptions options)
 
     public static ServiceJson Default { get; } = new(new(JsonSerializerOptions.Web) { IncludeFields = true, Converters = { new EnumsByName() } });
 
-    public JsonSerializerOptions Options => options;
+    public JsonSerializerOptions Options { get; } = Completed(options);
 
     /// <summary>Whether an empty response says all that the type can hold.</summary>
     public bool NeedsNoData(Type reply) =>
@@ -45,6 +50,55 @@ internal sealed class ServiceJson(JsonSerializerOptions options)
         catch (JsonException)
         {
             return null;
+        }
+    }
+
+    /// <summary>The path of the member for which writing has failed, such as <c>.lines[].price</c>. Most exceptions do not have it.</summary>
+    public string FindUnwritable(object value)
+    {
+        var path = new StringBuilder();
+        RoundTrip.Attempt(() =>
+        {
+            for (int depth = 0; depth < MaxPathDepth && PartsOf(value).FirstOrDefault(IsUnwritable) is (string name, var read); depth++)
+            {
+                path.Append(name);
+                value = read()!;
+            }
+        });
+        return path.ToString();
+
+        bool IsUnwritable((string Name, Func<object?> Read) part) =>
+            RoundTrip.Attempt(() => JsonSerializer.SerializeToElement(part.Read(), Options)) is not null;
+    }
+
+    private IEnumerable<(string Name, Func<object?> Read)> PartsOf(object owner) => owner is IEnumerable items
+        ? items.Cast<object?>().Select(item => ("[]", (Func<object?>)(() => item)))
+        : Options.GetTypeInfo(owner.GetType()).Properties.Select(member => ($".{member.Name}", (Func<object?>)(() => member.Get?.Invoke(owner))));
+
+    /// <summary>The application's own converters come first, and so win.</summary>
+    private static JsonSerializerOptions Completed(JsonSerializerOptions given)
+    {
+        var completed = new JsonSerializerOptions(given)
+        {
+            TypeInfoResolver = (given.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(OmitUnsetJson),
+        };
+        foreach (JsonConverter converter in ServiceConverters.All)
+        {
+            completed.Converters.Add(converter);
+        }
+
+        return completed;
+    }
+
+    private static void OmitUnsetJson(JsonTypeInfo type)
+    {
+        foreach (JsonPropertyInfo property in type.Properties.Where(each => each.PropertyType == typeof(JsonElement) && each.CustomConverter is null))
+        {
+            // A predicate would override the options that ignore read-only members.
+            if (property.Set is not null || type.Options is { IgnoreReadOnlyProperties: false, IgnoreReadOnlyFields: false })
+            {
+                property.ShouldSerialize ??= static (_, value) => value is not JsonElement { ValueKind: JsonValueKind.Undefined };
+            }
         }
     }
 

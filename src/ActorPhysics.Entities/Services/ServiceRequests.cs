@@ -54,7 +54,8 @@ internal static class ServiceRequests
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            throw new EntityException(EntityFailure.NotStorable, $"{Subject()} cannot be written for another system: {fault.Message}", fault);
+            string member = Subject() + ServiceJson.Default.FindUnwritable(request);
+            throw new EntityException(EntityFailure.NotStorable, $"{member} cannot be written for another system: {fault.Message}", fault);
         }
 
         const int Limit = EntityRequests.MaxValueBytes;

@@ -134,7 +134,15 @@ public sealed class StoredDocument
         // A member that is left out may be a cache, which only its getter fills in the copy.
         ValueRole role = _codec.Role == JsonRole.State ? ValueRole.ImmutableState : ValueRole.Payload;
         var rules = new JsonRules(role) { WritesAllFields = _omitted.Length == 0, SkipsGetters = _omitted.Length == 0, SeesThroughWrappers = true };
-        return new Fingerprint(_codec.Types.Contract, value, _codec.Type, rules);
+        try
+        {
+            return new Fingerprint(_codec.Types.Contract, value, _codec.Type, rules);
+        }
+        catch (Exception fault) when (_firstProblem is not null && IsAboutValue(fault))
+        {
+            // What could not be written cannot be compared either.
+            throw _firstProblem;
+        }
     }
 
     private void Omit(IEnumerable<FieldShape> candidates, NotSupportedException problem)

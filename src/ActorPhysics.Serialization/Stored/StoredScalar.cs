@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
 namespace ActorPhysics.Serialization;
@@ -9,6 +10,9 @@ namespace ActorPhysics.Serialization;
 internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
 {
     private readonly JsonConverter<T> _converter = (JsonConverter<T>)types.Options.GetConverter(typeof(T));
+
+    // A request's members must not repeat, but raw JSON inside it is only a value, and was written as it is.
+    private readonly JsonSerializerOptions _reading = PayloadOptions.ForEntities.Lenient;
 
     private static bool IsText => typeof(T) == typeof(string) || typeof(T) == typeof(char);
 
@@ -22,9 +26,9 @@ internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
         {
             writer.WriteNullValue();
         }
-        else if (value is JsonElement { ValueKind: JsonValueKind.Undefined })
+        else if (!IsText && LossIn(value, context) is { } loss)
         {
-            throw new JsonException("It is a default JsonElement. Declare it as JsonElement? and use null.");
+            throw new JsonException(loss);
         }
         else if ((IsText || IsFloat) && ScalarConverters.NeedsExtension(value))
         {
@@ -53,13 +57,48 @@ internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
             return ScalarConverters.NeedsExtension(unusual) ? unusual : throw new JsonException($"It is no {typeof(T).Name}.");
         }
 
-        object? value = typeof(T).IsEnum ? ReadEnum(ref reader) : _converter.Read(ref reader, typeof(T), types.Options);
+        object? value = typeof(T).IsEnum ? ReadEnum(ref reader) : _converter.Read(ref reader, typeof(T), _reading);
         if (IsFloat || typeof(T) == typeof(decimal))
         {
             RequireAllDigits(reader.ValueSpan, (IUtf8SpanFormattable)value!);
         }
 
         return value;
+    }
+
+    /// <summary>What the serializer would lose of the value, with the remedy; null if nothing.</summary>
+    private static string? LossIn(object value, WriteContext context) => value switch
+    {
+        JsonElement { ValueKind: JsonValueKind.Undefined } => "It is a default JsonElement. Declare it as JsonElement? and use null.",
+
+        // A fingerprint is never read back.
+        _ when context.IsCanonical => null,
+        Uri { IsAbsoluteUri: true, OriginalString: var text } when !new Uri(text, UriKind.RelativeOrAbsolute).IsAbsoluteUri =>
+            "It is a Uri that was made from a path, and would come back as a relative one. Make it from its AbsoluteUri.",
+        Uri or JsonNode when HasHalfPair(value, depth: 0) => "It has half a surrogate pair. Keep such a text in a string.",
+        _ => null,
+    };
+
+    private static bool HasHalfPair(object? value, int depth) => depth <= PayloadOptions.Lenient.MaxDepth && value switch
+    {
+        Uri uri => ScalarConverters.NeedsExtension(uri.OriginalString),
+        JsonValue single => single.TryGetValue(out string? text) && ScalarConverters.NeedsExtension(text),
+        JsonArray items => items.Any(item => HasHalfPair(item, depth + 1)),
+        JsonObject members => MembersOf(members).Any(each => ScalarConverters.NeedsExtension(each.Key) || HasHalfPair(each.Value, depth + 1)),
+        _ => false,
+    };
+
+    /// <summary>An object that was parsed with a name twice cannot be opened, and so nobody has put a text into it.</summary>
+    private static KeyValuePair<string, JsonNode?>[] MembersOf(JsonObject members)
+    {
+        try
+        {
+            return [.. members];
+        }
+        catch (ArgumentException)
+        {
+            return [];
+        }
     }
 
     /// <summary>The converter's own exception has no message.</summary>

@@ -46,6 +46,10 @@ internal sealed class StoredNullable(StoredType inner) : StoredType
         {
             writer.WriteNullValue();
         }
+        else if (!context.IsCanonical && IsWrittenAsNull(value))
+        {
+            throw new JsonException("Its value is written as JSON's null, and would come back as no value. Use null, or declare it without '?'.");
+        }
         else
         {
             inner.Write(writer, value, context);
@@ -54,4 +58,8 @@ internal sealed class StoredNullable(StoredType inner) : StoredType
 
     public override object? Read(ref Utf8JsonReader reader, ReadContext context) =>
         reader.TokenType == JsonTokenType.Null ? null : inner.Read(ref reader, context);
+
+    /// <summary>The collection is a default <c>ImmutableArray</c>.</summary>
+    private bool IsWrittenAsNull(object value) =>
+        value is JsonElement { ValueKind: JsonValueKind.Null } || (inner is StoredCollection items && items.Kind.EntriesOf(value) is null);
 }
