@@ -81,7 +81,8 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         for (int i = 0; i < 10; i++)
         {
             // WhenAny does not observe the failure.
-            await Assert.ThrowsAsync<RefusedException>(() => TransactAsync(work => Task.WhenAny(work)));
+            Exception unseen = await Assert.ThrowsAnyAsync<Exception>(() => TransactAsync(work => Task.WhenAny(work)));
+            Assert.IsType<RefusedException>(MayCatchFailures ? unseen : unseen.GetBaseException());
             await AfterCatchAsync(TransactAsync(work => Assert.ThrowsAnyAsync<Exception>(() => work)));
         }
 
