@@ -27,7 +27,13 @@ public sealed class DebuggerTests : IDisposable
     [Fact]
     public async Task No_work_fails_whose_handler_stands_for_longer_than_all_limits()
     {
-        Run stop = Wallet.Hook(() => Thread.Sleep(HandlerRun.Limit + TimeSpan.FromSeconds(1)));
+        using var gate = new ManualResetEventSlim();
+        int stopped = 0;
+        Run stop = Wallet.Hook(() =>
+        {
+            Interlocked.Increment(ref stopped);
+            gate.Wait(Eventually.Patience);
+        });
         await using var service = new OneNodeService("memory", (effects, services) => effects
             .SetPolicy("$entity", new() { Timeout = Instant })
             .SetPolicy("card", new() { Timeout = Instant })
@@ -42,12 +48,20 @@ public sealed class DebuggerTests : IDisposable
         EntityClient entities = service.Entities.WithTimeout(Instant);
         EntityClient remote = EntityClient.Remote(entities.Caller.Client);
 
-        await Task.WhenAll(
+        Task work = Task.WhenAll(
             entities.Get<Wallet>("call").AskAsync(stop),
             entities.Get<Wallet>("call").AskAsync(new Add(1)),
             Task.Run(() => entities.TransactAsync(transaction => transaction.Get<Wallet>("transaction").AskAsync(stop))),
             remote.TransactAsync(transaction => transaction.Get("wallet", "remote").AskAsync(stop)),
-            service.App.Services.WaitForOwedWorkAsync(timeout: Instant)).WaitAsync(Eventually.Patience);
+            service.App.Services.WaitForOwedWorkAsync(timeout: Instant));
+        await HostCluster.UntilAsync(() => Task.FromResult(stopped >= 5));
+
+        // They stand until a later handler, which began without a debugger, has reached its limit.
+        Debugging.Override = false;
+        await EntityCluster.FailsAsync(EntityFailure.HandlerFailed, () => service.Entities.Get<Wallet>("control").AskAsync(stop));
+        Debugging.Override = true;
+        gate.Set();
+        await work.WaitAsync(Eventually.Patience);
 
         foreach (string id in (string[])["call", "transaction", "remote", "message", "function"])
         {
