@@ -54,18 +54,14 @@ public static class HostStartExtensions
 
             refusal = (await refused.ConfigureAwait(false)).Message;
         }
-        catch (Exception fault) when (StartRefusals.Is(fault) || IsOfPort(fault) || IsOfWebServer(fault))
+        catch (Exception fault) when (StartRefusals.Is(fault) || IsOfPort(fault) || StartRefusals.IsOfWebServer(fault))
         {
-            refusal = IsOfWebServer(fault) ? $"The web server cannot start: {fault.Message}" : fault.Message;
+            refusal = StartRefusals.IsOfWebServer(fault) ? $"The web server cannot start: {fault.Message}" : fault.Message;
         }
 
         await StartRefusals.StopAsync(system).ConfigureAwait(false);
         return refusal.ReplaceLineEndings(" ");
     }
-
-    /// <summary>Kestrel has no type of exception for a wrong address or a missing certificate.</summary>
-    private static bool IsOfWebServer(Exception fault) => fault is not OperationCanceledException
-        && fault.StackTrace?.Contains("Microsoft.AspNetCore.Server.Kestrel.", StringComparison.Ordinal) == true;
 
     private static bool IsOfPort(Exception? fault) => fault is not null
         && (fault is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable }

@@ -45,6 +45,10 @@ public static class ActorPhysicsBuilderExtensions
         if (builder is WebApplicationBuilder web)
         {
             web.Host.ConfigureContainer<object>(AddDefaultClock);
+
+            // A container of another kind has its services before the callback, and UseKestrel may register the server anew after this call.
+            WatchedKestrel.AddTo(web.Services);
+            web.Host.ConfigureContainer<object>((_, _) => WatchedKestrel.AddTo(web.Services));
         }
 
         // After a failure Akka.Hosting calls back again with the same builder, whose leftovers would cause another error.

@@ -33,14 +33,14 @@ internal static class WebPorts
     {
         string[] Setting(string key) => app.Configuration[key]?.Split(';', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
-        if (!IsPlainKestrel(app.Services) || Setting(WebHostDefaults.PreferHostingUrlsKey) is not [])
+        if (UrlsInCode(app.Services) is not { } inCode || Setting(WebHostDefaults.PreferHostingUrlsKey) is not [])
         {
             return [];
         }
 
         IEnumerable<string>[] sources =
         [
-            app.Configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint["Url"] ?? ""),
+            app.Configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint["Url"] ?? "").Concat(inCode),
             app.Urls,
             Setting(WebHostDefaults.ServerUrlsKey),
             Setting(WebHostDefaults.HttpPortsKey).Concat(Setting(WebHostDefaults.HttpsPortsKey)).Select(port => $"http://*:{port}"),
@@ -49,20 +49,22 @@ internal static class WebPorts
         return sources.First(urls => urls.Any());
     }
 
-    /// <summary>Endpoints in code override the settings, and Kestrel does not publish them. If there may be any, nothing is tried.</summary>
-    private static bool IsPlainKestrel(IServiceProvider services)
+    /// <summary>Kestrel does not publish its endpoints in code. Null if they or its way of binding are not known, and nothing is tried.</summary>
+    private static string[]? UrlsInCode(IServiceProvider services)
     {
-        if (services.GetService<IServer>()?.GetType().Assembly != typeof(KestrelServer).Assembly)
+        if (services.GetService<IServer>() is not WatchedKestrel)
         {
-            return false;
+            return null;
         }
 
         KestrelServerOptions kestrel = services.GetRequiredService<IOptions<KestrelServerOptions>>().Value;
         SocketTransportOptions sockets = services.GetRequiredService<IOptions<SocketTransportOptions>>().Value;
         PropertyInfo? inCode = typeof(KestrelServerOptions).GetProperty("CodeBackedListenOptions", BindingFlags.Instance | BindingFlags.NonPublic);
-        return inCode?.GetValue(kestrel) is List<ListenOptions> { Count: 0 }
+        return inCode?.GetValue(kestrel) is List<ListenOptions> endpoints
             && kestrel.ConfigurationLoader?.Configuration is IConfigurationSection { Path: "Kestrel" }
-            && sockets.CreateBoundListenSocket == SocketTransportOptions.CreateDefaultBoundListenSocket;
+            && sockets.CreateBoundListenSocket == SocketTransportOptions.CreateDefaultBoundListenSocket
+                ? [.. endpoints.Select(endpoint => endpoint.IPEndPoint is { } address ? $"http://{address}" : "")]
+                : null;
     }
 
     private static bool IsTaken(string url)
@@ -76,13 +78,14 @@ internal static class WebPorts
 
         try
         {
-            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(new IPEndPoint(address, parsed.Port));
+            using Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(new IPEndPoint(address, parsed.Port));
             return false;
         }
         catch (SocketException fault)
         {
-            return fault.SocketErrorCode == SocketError.AddressAlreadyInUse;
+            // Kestrel falls back to IPv4 on a machine without IPv6.
+            return fault.SocketErrorCode == SocketError.AddressAlreadyInUse
+                || (address.Equals(IPAddress.IPv6Any) && IsTaken($"http://*:{parsed.Port}"));
         }
     }
 }

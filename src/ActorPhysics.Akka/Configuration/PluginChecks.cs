@@ -70,6 +70,36 @@ internal static class PluginChecks
         }
     }
 
+    public static void CheckFile(PluginDatabase database)
+    {
+        if (Directory.Exists(database.FilePath) || (File.Exists(database.FilePath) && IsNoDatabase(database)))
+        {
+            throw NoDatabase(database);
+        }
+    }
+
+    public static PhysicsConfigurationException NoDatabase(PluginDatabase database) =>
+        new($"'{database.FilePath}' is no SQLite database. Move it away, or name another file.");
+
+    /// <summary>Only SQLite may open the file, because closing another handle would release this process's locks on it.</summary>
+    private static bool IsNoDatabase(PluginDatabase database)
+    {
+        try
+        {
+            using SqliteConnection connection = SqliteStatement.ConnectionTo(database);
+            connection.Open();
+
+            // Closing the only connection runs a checkpoint, which must reach the medium on macOS too.
+            using var read = new SqliteCommand("PRAGMA fullfsync = ON; PRAGMA schema_version", connection) { CommandTimeout = 1 };
+            read.ExecuteNonQuery();
+            return false;
+        }
+        catch (SqliteException fault)
+        {
+            return fault.SqliteErrorCode == SQLitePCL.raw.SQLITE_NOTADB;
+        }
+    }
+
     private static bool IsInMemory(SqliteConnectionStringBuilder connection) => connection.Mode == SqliteOpenMode.Memory || connection.DataSource == ":memory:"
         || (connection.DataSource.StartsWith("file:", StringComparison.OrdinalIgnoreCase)
             && connection.DataSource["file:".Length..].Split('?', '&').Any(part => part is ":memory:" or "mode=memory" or "vfs=memdb"));

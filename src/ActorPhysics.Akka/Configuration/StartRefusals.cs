@@ -17,10 +17,17 @@ namespace ActorPhysics.Akka.Configuration;
 [Experimental("APINTERNAL")]
 public static class StartRefusals
 {
+    private const string WebServerMark = "ActorPhysics.WebServer";
+
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
 
     internal static bool Is(Exception fault) =>
         fault is PhysicsConfigurationException or JournalUnfitException or NodeStartException or StorageException or TransportConfigurationException;
+
+    internal static bool IsOfWebServer(Exception fault) => fault.Data.Contains(WebServerMark);
+
+    /// <summary>Makes a refusal of what the web server's start has thrown. The exception keeps its type, for programs that catch it.</summary>
+    public static void MarkAsOfWebServer(Exception fault) => fault.Data[WebServerMark] = true;
 
     /// <summary>Call it before the host starts. The task completes only if the node refuses within Akka's hosted service.</summary>
     /// <exception cref="PhysicsConfigurationException">The port of Akka.Remote is in use.</exception>

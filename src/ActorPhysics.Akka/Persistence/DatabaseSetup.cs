@@ -43,6 +43,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
         lock (options)
         {
             Array.ForEach(Array.FindAll([journal, snapshots], IsUsed), PluginChecks.CheckConnection);
+            Array.ForEach(Array.FindAll([journal, snapshots], IsUsed), PluginChecks.CheckFile);
             bool usesJournal = IsOurs(journal.Plugin) && settings.Journal == journal.Plugin;
             PluginDatabase located = usesJournal ? MisplacedData.Locate(journal, early, $"actorphysics/{settings.Cluster}/{settings.Node}/", system.Log) : journal;
             if (located != journal)

@@ -26,6 +26,9 @@ internal sealed record PluginDatabase(
     /// <summary>Shared by all writers of the SQLite file. Set on the journal that <see cref="DatabaseSetup"/> returns.</summary>
     public Actors.Platform.SqliteSync? Sync { get; init; }
 
+    /// <summary>Those that may hold the data.</summary>
+    public string[] Tables => OwnTable is null ? [Table] : [OwnTable, Table];
+
     public bool IsSqlite => Provider.StartsWith("SQLite", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The full path of the SQLite file; null for a database that is no plain file, or that another driver opens.</summary>
@@ -70,7 +73,7 @@ internal sealed record PluginDatabase(
         return this with { Provider = place.Provider, ConnectionString = place.ConnectionString };
     }
 
-    /// <summary>Whether the SQLite file has a row whose persistence id starts like this. A missing file is not created.</summary>
+    /// <summary>Whether the SQLite file is in use, and has a row whose persistence id starts like this. A missing file is not created.</summary>
     public bool HasRows(string idPrefix)
     {
         if (!File.Exists(FilePath))
@@ -84,7 +87,7 @@ internal sealed record PluginDatabase(
         // Closing the only connection runs a checkpoint, which must reach the medium on macOS too.
         Scalar(connection, "PRAGMA fullfsync = ON", "");
         using var tables = new TableInspector(new DataConnection(new DataOptions().UseConnection(SQLiteTools.GetDataProvider(SQLiteProvider.Microsoft), connection)), schema: null, IdColumn);
-        return tables.HasPrefix(Table, idPrefix) || (OwnTable is not null && tables.HasPrefix(OwnTable, idPrefix));
+        return Array.Exists(Tables, table => tables.HasPrefix(table, idPrefix) && tables.IsUsed(table));
     }
 
     /// <summary>Whether the journal's SQLite file has this event, followed without a gap by nothing but events of the same incarnation. False proves nothing.</summary>

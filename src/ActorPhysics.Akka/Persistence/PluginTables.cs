@@ -88,7 +88,7 @@ internal sealed class PluginTables
         catch (SqliteException fault) when (fault.SqliteErrorCode == NotADatabase || Directory.Exists(database.FilePath))
         {
             // Unlike an outage, this does not pass.
-            throw new PhysicsConfigurationException($"'{database.FilePath}' is no SQLite database. Move it away, or name another file.");
+            throw PluginChecks.NoDatabase(database);
         }
     }
 

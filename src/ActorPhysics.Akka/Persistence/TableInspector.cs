@@ -38,6 +38,10 @@ internal sealed class TableInspector(DataConnection connection, string? schema, 
 
     public bool HasPrefix(string table, string prefix) => HasRow(table, $"substr({Quote(idColumn)}, 1, length(@a)) = @a", prefix);
 
+    /// <summary>Whether a node has stored more than its probe and its registry, which even a refused start writes.</summary>
+    public bool IsUsed(string table) => HasRow(
+        table, $"{Quote(idColumn)} LIKE @a AND {Quote(idColumn)} NOT LIKE '%/probe' AND {Quote(idColumn)} NOT LIKE '%/book'", "actorphysics/%");
+
     public void Dispose() => connection.Dispose();
 
     public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";

@@ -65,7 +65,7 @@ internal static class OtherStoreCheck
             }
 
             using TableInspector tables = TableInspector.TryCreate(system, database) ?? throw new NotSupportedException("only SQLite and PostgreSQL can be searched");
-            return Array.Exists(ids, id => (database.OwnTable is { } own && tables.HasId(own, id)) || tables.HasId(database.Table, id));
+            return Array.Exists(database.Tables, table => Array.Exists(ids, id => tables.HasId(table, id)) && tables.IsUsed(table));
         }
         catch (Exception failure) when (failure is not PhysicsConfigurationException)
         {

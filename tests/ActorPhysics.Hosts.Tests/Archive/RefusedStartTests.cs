@@ -10,6 +10,7 @@ using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Testing;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
@@ -41,6 +42,7 @@ public sealed class RefusedStartTests : IDisposable
 
         await AssertRefusedAsync("A restore needs empty storage", "old", restore);
         await AssertRefusedAsync("in use", "new", [.. restore, $"--urls=http://{port}"]);
+        await AssertRefusedAsync("in use", "new", [.. restore, $"--InCode={port}"]);
         await AssertRefusedAsync("in use", "new", [.. restore, $"--Physics:HttpAddress={port}"]);
         await AssertRefusedAsync("in use", "new", [.. restore, $"--Physics:Nodes:0={port}"]);
         await AssertRefusedAsync("in use", "new", [.. restore, "--Physics:RestoreHeld=true", $"--Physics:ClientAddress={port}"]);
@@ -58,6 +60,21 @@ public sealed class RefusedStartTests : IDisposable
 
         await AssertRefusedAsync("is no SQLite database", "text", "--Physics:Journal=Sql");
         await AssertRefusedAsync("is no SQLite database", "folder", "--Physics:Journal=Sql");
+
+        const string NamedTable = "--Hocon=actorphysics.journal.default.journal.table-name = own";
+        await AssertRefusedAsync("is no SQLite database", "text", "--Physics:Journal=Sql", NamedTable);
+    }
+
+    [Fact]
+    public async Task Only_a_start_that_has_used_its_database_keeps_the_node_from_changing_to_the_log()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        await AssertRefusedAsync("in use", "refused", "--Physics:Journal=Sql", $"--Physics:ClientAddress={taken.LocalEndpoint}");
+        Assert.Equal(1, await AddInServiceAsync("refused", $"--Physics:Archive={Source}"));
+
+        await AddInServiceAsync("used", "--Physics:Journal=Sql", $"--Physics:Archive={Target}");
+        await AssertRefusedAsync("data is in the SQLite database", "used");
     }
 
     [Fact]
@@ -119,7 +136,12 @@ public sealed class RefusedStartTests : IDisposable
             {
                 physics.AddGroup("main");
             }
-        }, (akka, _) => akka.AddHocon("actorphysics.archive.interval = 200 ms", HoconAddMode.Prepend));
+        }, (akka, _) => akka.AddHocon($"actorphysics.archive.interval = 200 ms\n{builder.Configuration["Hocon"]}", HoconAddMode.Prepend));
+        if (builder.Configuration["InCode"] is { } endpoint)
+        {
+            builder.WebHost.UseKestrel(kestrel => kestrel.Listen(IPEndPoint.Parse(endpoint)));
+        }
+
         if (builder.Configuration["WithStandalone"] is not null)
         {
             builder.Services.AddStandaloneActorPhysics(NodeOptions.FromText("""
