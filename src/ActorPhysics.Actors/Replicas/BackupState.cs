@@ -56,7 +56,8 @@ internal static class BackupState
         return ReplicatedStateFormat.PeekMachine(IsReplay(start) ? start[HeaderBytes..] : start);
     }
 
-    /// <summary>The state of a backup's config group. It is empty if there is none, or if a later release wrote it.</summary>
+    /// <summary>The state of a backup's config group. It is empty if there is none.</summary>
+    /// <exception cref="InvalidDataException">It cannot be read.</exception>
     public static ConfigState ReadConfig(BackupSections backup)
     {
         if (backup.Manifest.Groups.FirstOrDefault(group => group.Machine == ConfigMachine.Name) is not { } config)
@@ -69,9 +70,10 @@ internal static class BackupState
             using Stream section = backup.Open(config.Id);
             return ((ConfigMachine)Restore(ConfigMachine.Definition, section).Machine).State;
         }
-        catch (InvalidDataException)
+        catch (InvalidDataException fault)
         {
-            return ConfigState.Empty;
+            throw new InvalidDataException(
+                $"The config group in '{backup.Name}' cannot be read. If a later release wrote it, use that release. {fault.Message}", fault);
         }
     }
 

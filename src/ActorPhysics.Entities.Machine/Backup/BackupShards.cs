@@ -25,7 +25,7 @@ internal sealed class BackupShards(
     /// <exception cref="ArgumentException">The backup holds no entities.</exception>
     public void Read(BackupSections backup, ByteString? onlyKey = null)
     {
-        GroupId[]? wanted = onlyKey is null ? null : ShardsOf(onlyKey, BackupState.ReadConfig(backup));
+        GroupId[]? wanted = onlyKey is null ? null : ShardsOf(onlyKey, backup);
         bool hasShards = false;
         foreach (BackupGroup group in backup.Manifest.Groups.Where(group => wanted?.Contains(group.Id) != false))
         {
@@ -42,6 +42,19 @@ internal sealed class BackupShards(
         if (!hasShards)
         {
             throw new ArgumentException($"The backup '{backup.Name}' does not hold the space '{EntityRequests.Name}'.");
+        }
+    }
+
+    private static GroupId[]? ShardsOf(ByteString key, BackupSections backup)
+    {
+        try
+        {
+            return ShardsOf(key, BackupState.ReadConfig(backup));
+        }
+        catch (InvalidDataException)
+        {
+            // Reading all shards gives the same result, and may rescue an entity from a backup that cannot be restored.
+            return null;
         }
     }
 

@@ -86,6 +86,16 @@ public sealed class ArchiveReaderTests : WrittenArchive
     }
 
     [Fact]
+    public void A_config_group_that_cannot_be_decoded_is_not_taken_for_an_empty_one()
+    {
+        BackupManifest manifest = ManifestAt(1);
+        manifest = manifest with { Groups = [manifest.Groups[0] with { Machine = Actors.ControlPlane.ConfigMachine.Name }] };
+        var backup = new BackupSections("monday", manifest, _ => new MemoryStream(new byte[200]));
+
+        Assert.Contains("config group", Assert.Throws<InvalidDataException>(() => BackupContents.Read(backup)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Points_without_links_must_have_all_entries_between_their_cuts()
     {
         IsLinked = false;
