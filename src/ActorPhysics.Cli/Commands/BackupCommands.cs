@@ -14,6 +14,8 @@ namespace ActorPhysics.Cli.Commands;
 /// <summary>Backs up a running cluster, and makes a new one from a backup.</summary>
 internal static class BackupCommands
 {
+    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
+
     public static Command CreateBackup()
     {
         var file = new Argument<string>("file") { Description = "Where to write. An earlier backup of that name is replaced when the new one is complete." };
@@ -48,6 +50,7 @@ internal static class BackupCommands
                 }
 
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+                await WarnOfPlainFileAsync(client, cancellation).ConfigureAwait(false);
                 var backup = new BackupClient(client) { RequiresComplete = parsed.GetValue(complete), Spaces = parsed.GetValue(only) ?? [], SkippedSpaces = parsed.GetValue(skipped) ?? [] };
                 return await backup.WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
@@ -99,6 +102,16 @@ internal static class BackupCommands
             return Task.FromResult(Report("restored", backup.SizeBytes, summary, folder, parsed.GetValue(json)));
         });
         return command;
+    }
+
+    private static async Task WarnOfPlainFileAsync(ActorPhysicsClient client, CancellationToken cancellation)
+    {
+        if (BackupKeys.Load().Current is null
+            && (await client.SurveyAsync(SurveyTimeout, cancellation).ConfigureAwait(false)).Any(node => node.Status?.Archive?.IsEncrypted == true))
+        {
+            string warning = $"warning: The cluster encrypts its archive, but this file is not encrypted. Set {BackupKeys.Variable} to encrypt it.";
+            await Console.Error.WriteLineAsync(warning).ConfigureAwait(false);
+        }
     }
 
     private static int Verify(BackupInput backup, bool asJson)

@@ -50,7 +50,7 @@ internal sealed class StatusReporter(NodeCore node)
             SupportsAssignedAuthority = true,
             GrowingSpaces = node.Control?.Policy.GrowingSpaces ?? [],
             GrowsConfigGroup = node.Control?.Policy.GrowsConfigGroup ?? false,
-            Archive = node.Archive?.Status,
+            Archive = node.Archive?.ReportedStatus,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             CannotStore = !node.Fitness.CanStore,
             Application = only == default ? node.Entities?.Build ?? "" : "",

@@ -8,6 +8,7 @@ internal static class ArchiveNames
 {
     public const string Owner = "owner";
     public const string Rival = "rival";
+    public const string Restore = "restore/";
     public const string RestorePlan = "restore/plan";
     public const string Bases = "bases/";
     public const string Points = "points/";
@@ -18,9 +19,16 @@ internal static class ArchiveNames
     public const ulong PointsPerFolder = 10_000;
 
     private const int NumberDigits = 10;
+    private const string StartSuffix = ".first";
 
     /// <summary>Only these objects are encrypted. The others may stay for ever, and so would keep an old key in use.</summary>
     public static bool HoldsData(string name) => name.Split('/')[0] is "bases" or "points" or "parts";
+
+    /// <summary>An empty object which says that the archive begins at this base. Earlier bases only serve differential ones.</summary>
+    public static string Start(BaseName first) => $"{first}{StartSuffix}";
+
+    public static bool IsStart(string name) =>
+        name.StartsWith(Bases, StringComparison.Ordinal) && name.EndsWith(StartSuffix, StringComparison.Ordinal);
 
     public static string Check(ulong number) => $"{Checks}{number:D10}";
 

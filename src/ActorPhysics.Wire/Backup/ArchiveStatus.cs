@@ -13,10 +13,13 @@ internal sealed record ArchiveStatus(LogTime Restorable, string Trouble, bool Ne
     /// <summary><c>default</c> if none is known.</summary>
     public LogTime OldestBase { get; init; }
 
+    public bool IsEncrypted { get; init; }
+
     public static ArchiveStatus? FromMessage(Protos.ArchiveStatus? status) => status is null ? null : new(
         new LogTime(status.RestorableMs), status.Trouble, status.NeedsAttention, status.LastGap is { } gap ? ArchiveGap.FromMessage(gap) : null)
     {
         OldestBase = new LogTime(status.OldestBaseMs),
+        IsEncrypted = status.IsEncrypted,
     };
 
     public Protos.ArchiveStatus ToMessage() => new()
@@ -26,6 +29,7 @@ internal sealed record ArchiveStatus(LogTime Restorable, string Trouble, bool Ne
         NeedsAttention = NeedsAttention,
         LastGap = LastGap?.ToMessage(),
         OldestBaseMs = OldestBase.UnixMilliseconds,
+        IsEncrypted = IsEncrypted,
     };
 }
 

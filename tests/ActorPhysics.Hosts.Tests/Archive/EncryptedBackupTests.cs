@@ -26,6 +26,8 @@ public sealed class EncryptedBackupTests : IDisposable
         {
             await StartWithAsync(old, _keys.FileOf("first"));
             await old.UntilArchivedAsync();
+            CliResult plain = await old.RunAsync("backup", Path.Combine(_folder.FullName, "plain"));
+            Assert.StartsWith("warning: The cluster encrypts its archive", plain.Errors, StringComparison.Ordinal);
             await old.StopAsync(1);
 
             await StartWithAsync(old, keyFile: null);

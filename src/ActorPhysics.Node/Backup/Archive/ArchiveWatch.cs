@@ -31,6 +31,9 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
 
     public ArchiveStatus Status { get; private set; } = ArchiveStatus.Unknown;
 
+    /// <summary>What the node tells its clients.</summary>
+    public ArchiveStatus ReportedStatus => Status with { IsEncrypted = BackupKeys.FileOf(node.Options.Archive.KeyFile) is not null };
+
     /// <summary>Whether this node is to write the archive: it leads the config group, or the first group if there is none.</summary>
     public bool IsResponsible => !node.IsStopping && node.Replicas.Find(LeadingGroup)?.Leading is not null;
 
@@ -73,6 +76,7 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
             {
                 Begins = Status.OldestBase.MillisecondsSince(new LogTime((ulong)margin.TotalMilliseconds)),
                 KeptMs = (ulong)((settings.Retention * 1.5) + (margin * 2)).TotalMilliseconds,
+                IsWriter = IsResponsible,
             };
         }
     }

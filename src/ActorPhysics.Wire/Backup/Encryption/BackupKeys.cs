@@ -20,12 +20,16 @@ internal sealed class BackupKeys
     /// <summary>Null if backups are not encrypted.</summary>
     public BackupKey? Current { get; private init; }
 
+    /// <summary>The file that a setting names, or else the environment; null if neither does.</summary>
+    public static string? FileOf(string? setting) =>
+        Array.Find([setting, Environment.GetEnvironmentVariable(Variable)], file => !string.IsNullOrWhiteSpace(file));
+
     /// <param name="file">Null for the one that the environment names, if it does.</param>
     /// <exception cref="ArgumentException">The file is unreadable or malformed. The message repeats none of its content.</exception>
     public static BackupKeys Load(string? file = null)
     {
-        file = string.IsNullOrWhiteSpace(file) ? Environment.GetEnvironmentVariable(Variable) : file;
-        if (string.IsNullOrWhiteSpace(file))
+        file = FileOf(file);
+        if (file is null)
         {
             return None;
         }
