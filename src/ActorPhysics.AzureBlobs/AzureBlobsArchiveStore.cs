@@ -3,6 +3,7 @@ using Azure;
 using Azure.Storage;
 using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
+using Azure.Storage.Blobs.Specialized;
 
 namespace ActorPhysics.AzureBlobs;
 
@@ -54,8 +55,7 @@ internal sealed class AzureBlobsArchiveStore(ArchiveAddress address, BlobContain
         {
             await foreach (BlobItem blob in container.GetBlobsAsync(options, cancellation).ConfigureAwait(false))
             {
-                // An account with a hierarchical namespace lists its folders as blobs with this mark.
-                if (!blob.Metadata.ContainsKey("hdi_isfolder"))
+                if (!IsFolder(blob))
                 {
                     names.Add(blob.Name[address.Prefix.Length..]);
                 }
@@ -85,6 +85,31 @@ internal sealed class AzureBlobsArchiveStore(ArchiveAddress address, BlobContain
         }
     }
 
+    public async Task FindRemnantsAsync(StoreRemnants found, CancellationToken cancellation)
+    {
+        try
+        {
+            await ListRemnantsAsync(found, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is RequestFailedException or AggregateException)
+        {
+            found.AddDoubt($"the node cannot list versions, snapshots and soft-deleted blobs: {Explain(fault).Message}");
+        }
+
+        try
+        {
+            BlobServiceProperties account = await container.GetParentBlobServiceClient().GetPropertiesAsync(cancellation).ConfigureAwait(false);
+            if (account.DeleteRetentionPolicy is { Enabled: true } policy)
+            {
+                found.AddCaveat($"the account has soft delete, which keeps what is deleted for {policy.Days} days");
+            }
+        }
+        catch (Exception fault) when (fault is RequestFailedException or AggregateException)
+        {
+            found.AddCaveat($"the node cannot ask whether the account has soft delete: {Explain(fault).Message}");
+        }
+    }
+
     public void Dispose()
     {
     }
@@ -93,7 +118,42 @@ internal sealed class AzureBlobsArchiveStore(ArchiveAddress address, BlobContain
     private static bool IsExistingBlob(RequestFailedException fault) =>
         fault.ErrorCode is "BlobAlreadyExists" or "ConditionNotMet" or "BlobImmutableDueToPolicy";
 
+    /// <summary>An account with a hierarchical namespace lists its folders as blobs with this mark.</summary>
+    private static bool IsFolder(BlobItem blob) => blob.Metadata.ContainsKey("hdi_isfolder");
+
     private static bool IsMissingBlob(Exception fault) => fault is RequestFailedException { ErrorCode: "BlobNotFound" };
+
+    /// <summary>Null for a current blob. The last version of a deleted blob is neither current nor marked as deleted.</summary>
+    private static string? KindOfRemnant(BlobItem blob) => blob switch
+    {
+        { Deleted: true } => "soft-deleted blobs",
+        { Snapshot.Length: > 0 } => "snapshots",
+        { VersionId.Length: > 0, IsLatestVersion: not true } => "earlier versions",
+        { Properties.ContentLength: 0 } => "uncommitted blobs",
+        _ => null,
+    };
+
+    private async Task ListRemnantsAsync(StoreRemnants found, CancellationToken cancellation)
+    {
+        const BlobStates Hidden = BlobStates.Deleted | BlobStates.Snapshots | BlobStates.Version | BlobStates.Uncommitted;
+        var options = new GetBlobsOptions { Prefix = address.Prefix, Traits = BlobTraits.Metadata, States = Hidden };
+        bool hasVersioning = false;
+        await foreach (BlobItem blob in container.GetBlobsAsync(options, cancellation).ConfigureAwait(false))
+        {
+            hasVersioning |= blob.IsLatestVersion == true;
+
+            // A soft-deleted folder stands for the blobs in it.
+            if (KindOfRemnant(blob) is { } kind && (blob.Deleted || !IsFolder(blob)))
+            {
+                found.Add(kind, blob.Name[address.Prefix.Length..], blob.Properties.LastModified);
+            }
+        }
+
+        if (hasVersioning)
+        {
+            found.AddCaveat("the account has versioning, which keeps what is deleted");
+        }
+    }
 
     /// <summary>The SDK's message for an answer quotes its body, which can hold the signature.</summary>
     private IOException Explain(Exception fault) => fault switch

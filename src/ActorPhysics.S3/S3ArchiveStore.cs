@@ -96,6 +96,9 @@ internal sealed class S3ArchiveStore(ArchiveAddress address, Func<AmazonS3Client
         }
     }
 
+    public Task FindRemnantsAsync(StoreRemnants found, CancellationToken cancellation) =>
+        new S3RemnantSearch(_client.Value, address, found, cancellation).RunAsync();
+
     public void Dispose()
     {
         if (_client.IsValueCreated)

@@ -14,6 +14,20 @@ public sealed class StoreConformanceTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory, OnArchive(ArchiveKind.Folder), OnArchive(ArchiveKind.S3), OnArchive(ArchiveKind.Azure)]
+    public async Task A_plain_store_keeps_nothing_of_a_deleted_object(ArchiveKind kind)
+    {
+        using IArchiveStore store = ArchiveStores.Open(NewAddress(kind));
+        await store.TryCreateAsync("bases/1-1", new byte[1], None);
+        await store.TryCreateAsync("bases/2-2", new byte[1], None);
+        await store.DeleteAsync("bases/1-1", None);
+        var found = new StoreRemnants(name => !name.EndsWith('/'));
+
+        await store.FindRemnantsAsync(found, None);
+
+        Assert.Empty(found.Findings.Concat(found.Doubts).Concat(found.Caveats));
+    }
+
+    [Theory, OnArchive(ArchiveKind.Folder), OnArchive(ArchiveKind.S3), OnArchive(ArchiveKind.Azure)]
     public async Task A_name_is_created_once_and_keeps_its_first_content(ArchiveKind kind)
     {
         string address = NewAddress(kind);

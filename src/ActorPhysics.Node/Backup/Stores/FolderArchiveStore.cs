@@ -10,6 +10,9 @@ internal sealed class FolderArchiveStore(string path) : IArchiveStore
     private const string PartialFolder = "_partial";
     private const int MaxThreads = 16;
     private const int MaxLinkAttempts = 10;
+    private const int LooksAtTemporaryFiles = 10;
+
+    private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Longer than any write, and than any likely difference between the clocks of a node and a file server.</summary>
     private static readonly TimeSpan StaleAge = TimeSpan.FromDays(1);
@@ -24,13 +27,32 @@ internal sealed class FolderArchiveStore(string path) : IArchiveStore
 
     public Task<byte[]?> ReadAsync(string name, CancellationToken cancellation) => RunAsync(() => Read(name), cancellation);
 
-    public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellation) => RunAsync(() => List(folder), cancellation);
+    public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellation) =>
+        RunAsync<IReadOnlyList<string>>(() => [.. List(folder).Where(name => !IsTemporary(name))], cancellation);
 
     public Task DeleteAsync(string name, CancellationToken cancellation) => RunAsync(() => Delete(name), cancellation);
+
+    public async Task FindRemnantsAsync(StoreRemnants found, CancellationToken cancellation)
+    {
+        List<string> names = await RunAsync(() => List("").FindAll(IsTemporary), cancellation).ConfigureAwait(false);
+
+        // The file of a write that is under way soon goes.
+        for (int look = 0; look < LooksAtTemporaryFiles && names.Count > 0; look++)
+        {
+            await Task.Delay(LookPause, cancellation).ConfigureAwait(false);
+            await RunAsync(() => names.RemoveAll(name => !File.Exists(PathOf(name))), cancellation).ConfigureAwait(false);
+        }
+
+        names.ForEach(name => found.Add("temporary files", name, writtenAt: null));
+    }
 
     public void Dispose()
     {
     }
+
+    /// <summary>NFS renames a deleted file that is still open.</summary>
+    private static bool IsTemporary(string name) =>
+        name.StartsWith($"{PartialFolder}/", StringComparison.Ordinal) || Path.GetFileName(name).StartsWith(".nfs", StringComparison.Ordinal);
 
     private static bool TryTidy(Action tidy)
     {
@@ -136,7 +158,7 @@ internal sealed class FolderArchiveStore(string path) : IArchiveStore
         }
     }
 
-    private IReadOnlyList<string> List(string folder)
+    private List<string> List(string folder)
     {
         try
         {
@@ -145,9 +167,7 @@ internal sealed class FolderArchiveStore(string path) : IArchiveStore
             var files = new FileSystemEnumerable<string>(PathOf(folder), (ref entry) => entry.ToFullPath(), options)
             {
                 ShouldRecursePredicate = (ref entry) => entry.FileName is not "lost+found",
-
-                // NFS gives such a name to a deleted file that is still open.
-                ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && !entry.FileName.StartsWith(".nfs", StringComparison.Ordinal),
+                ShouldIncludePredicate = (ref entry) => !entry.IsDirectory,
             };
             return [.. files.Select(file => Path.GetRelativePath(Location, file).Replace(Path.DirectorySeparatorChar, '/'))];
         }

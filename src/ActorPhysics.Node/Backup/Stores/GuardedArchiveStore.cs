@@ -1,3 +1,5 @@
+using ActorPhysics.Wire.Backup;
+
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Makes all kinds of store behave alike: valid names in order, a time limit for each call, and errors that say what failed.</summary>
@@ -43,6 +45,24 @@ internal sealed class GuardedArchiveStore(IArchiveStore store, TimeProvider cloc
         async Task<bool> DeleteAsync(CancellationToken token)
         {
             await store.DeleteAsync(name, token).ConfigureAwait(false);
+            return true;
+        }
+    }
+
+    /// <summary>Adds the objects that no pruning deletes, such as the temporary files of a tool that has copied the archive.</summary>
+    public Task FindRemnantsAsync(StoreRemnants found, CancellationToken cancellation)
+    {
+        return RunAsync("search", ListLimit, FindAsync, cancellation);
+
+        async Task<bool> FindAsync(CancellationToken token)
+        {
+            await store.FindRemnantsAsync(found, token).ConfigureAwait(false);
+            IReadOnlyList<string> names = await store.ListAsync("", token).ConfigureAwait(false);
+            foreach (string name in names.Where(name => !IsName(name) || (ArchiveNames.PointOf(name) is null && BaseName.Parse(name) is null)))
+            {
+                found.Add("foreign objects", name, writtenAt: null);
+            }
+
             return true;
         }
     }

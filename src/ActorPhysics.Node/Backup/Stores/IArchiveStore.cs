@@ -26,4 +26,11 @@ public interface IArchiveStore : IDisposable
 
     /// <summary>Does nothing if there is no such object.</summary>
     Task DeleteAsync(string name, CancellationToken cancellation);
+
+    /// <summary>Reports the data that no list shows, such as the versions of deleted objects and unfinished uploads.</summary>
+    Task FindRemnantsAsync(StoreRemnants found, CancellationToken cancellation)
+    {
+        found.AddDoubt("this kind of store cannot tell whether it keeps what was deleted");
+        return Task.CompletedTask;
+    }
 }

@@ -11,7 +11,7 @@ internal sealed class ProbedArchiveStore(IArchiveStore store, Uri? endpoint) : I
         + "writes, so writers could overwrite each other.";
 
     /// <summary>No name of an object has an underscore, so lists leave this folder out.</summary>
-    private const string ProbeFolder = "_probes/";
+    public const string ProbeFolder = "_probes/";
 
     private readonly SemaphoreSlim _probing = new(1);
 
@@ -41,6 +41,8 @@ internal sealed class ProbedArchiveStore(IArchiveStore store, Uri? endpoint) : I
     public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellation) => store.ListAsync(folder, cancellation);
 
     public Task DeleteAsync(string name, CancellationToken cancellation) => store.DeleteAsync(name, cancellation);
+
+    public Task FindRemnantsAsync(StoreRemnants found, CancellationToken cancellation) => store.FindRemnantsAsync(found, cancellation);
 
     public void Dispose() => store.Dispose();
 
