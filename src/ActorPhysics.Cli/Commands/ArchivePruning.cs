@@ -4,7 +4,7 @@ using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;
 
-/// <summary>Frees room in an archive at an operator's word, and reports on the error stream. It needs no cluster, and writes nothing.</summary>
+/// <summary>Frees room in an archive at an operator's word, and reports on the error stream. It needs no cluster.</summary>
 internal static class ArchivePruning
 {
     /// <param name="keptFrom">The earliest time that must stay restorable; null for the latest.</param>
@@ -18,7 +18,8 @@ internal static class ArchivePruning
         List<BaseName> bases = await archive.ListBasesAsync();
         int expired = bases.TakeWhile(name => keptFrom is null || name.TakenAt <= keptFrom).SkipLast(1).Count();
         ArchiveCheck check = await ArchiveCheck.OpenAsync(archive);
-        int count = await ArchiveRetention.CountDeletableAsync(archive, check, bases, expired);
+        int count = await ArchiveRetention.CountDeletableAsync(check, bases, expired);
+        HashSet<BaseName> needed = await ArchiveRetention.FindNeededAsync(archive, bases, count);
         if (!isDryRun)
         {
             await ArchiveRetention.DeleteOldestAsync(archive, bases, count);
@@ -26,12 +27,15 @@ internal static class ArchivePruning
 
         string verb = isDryRun ? "would delete" : "deleted";
         string start = count == 0 ? "" : $", and the restore points before {ArchiveTime.Text(bases[count].TakenAt)}";
-        await Console.Error.WriteLineAsync($"{verb} {count} of {bases.Count} bases{start}");
-        if (count < expired)
+        await Console.Error.WriteLineAsync($"{verb} {bases.Take(count).Except(needed).Count()} of {bases.Count} bases{start}");
+        foreach (BaseName full in needed)
         {
-            string reason = await check.FindDamageAsync(bases[expired]) is { } damage
-                ? $"the base of {ArchiveTime.Text(bases[expired].TakenAt)} cannot be used. {TerminalText.Escape(damage)}"
-                : "a differential base needs the first of them";
+            await Console.Error.WriteLineAsync($"the data of {ArchiveTime.Text(full.TakenAt)} stays, because a differential base needs it");
+        }
+
+        if (count < expired && await check.FindDamageAsync(bases[expired]) is { } damage)
+        {
+            string reason = $"the base of {ArchiveTime.Text(bases[expired].TakenAt)} cannot be used. {TerminalText.Escape(damage)}";
             await Console.Error.WriteLineAsync($"{expired - count} earlier base(s) stay, because {reason}");
         }
 

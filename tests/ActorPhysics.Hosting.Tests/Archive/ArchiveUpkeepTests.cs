@@ -131,8 +131,70 @@ public sealed class ArchiveUpkeepTests : WrittenArchive
         Assert.Empty(await new UnfinishedUploads(Objects).FindAsync(from: 0));
     }
 
-    private ArchivePruner PrunerOf(int retentionSeconds) =>
-        new(Objects, new ArchivePolicy(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(retentionSeconds)), _clock);
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task What_has_expired_after_a_full_base_goes_and_that_base_goes_with_its_last_differential(bool isFull)
+    {
+        var full = new BaseName(3, At(35));
+        await WriteUsualAsync();
+        await BaseAsync(55, full);
+        await PointAsync(60);
+        await BaseAsync(65, full);
+        using var store = new RecordingStore(Folder.FullName) { IsFull = isFull };
+        ArchivePruner pruner = PrunerOf(retentionSeconds: 1, store);
+
+        // The later rounds would delete the full base's parts if they passed for an unfinished upload.
+        for (int round = 0; round < 3; round++)
+        {
+            await pruner.PruneAsync(At(70));
+            _clock.Advance(TimeSpan.FromMinutes(15));
+        }
+
+        Assert.Equal([3UL, 6UL], (await Objects.ListAsync("")).Select(ArchiveNames.PointOf).OfType<ulong>().Distinct());
+        ArchiveTail tail = await CheckAsync();
+        Assert.Empty(tail.Damage.Findings);
+        Assert.Equal((At(65), At(35)), (tail.Bases[0].TakenAt, tail.OldestStored));
+        AssertRefused(50, "begins at");
+
+        await PointAsync(80);
+        await BaseAsync(85);
+        await pruner.PruneAsync(At(90));
+        Assert.Single(await Objects.ListAsync(ArchiveNames.Bases));
+        Assert.Equal(7UL, (await Objects.ListAsync("")).Min(ArchiveNames.PointOf));
+    }
+
+    [Fact]
+    public async Task Only_the_damaged_part_of_a_base_is_read_again_until_it_is_whole()
+    {
+        await WriteUsualAsync();
+        Damage(PartOfSecondBase, "flip");
+        using var store = new RecordingStore(Folder.FullName);
+        ArchivePruner pruner = PrunerOf(retentionSeconds: 1, store);
+        await pruner.PruneAsync(At(60));
+        store.Reads.Clear();
+
+        await pruner.PruneAsync(At(60));
+        Assert.Equal([PartOfSecondBase], store.Reads.Where(name => name.StartsWith(ArchiveNames.Parts, StringComparison.Ordinal)));
+
+        Damage(PartOfSecondBase, "flip");
+        await pruner.PruneAsync(At(60));
+        Assert.Single(await Objects.ListBasesAsync());
+    }
+
+    [Fact]
+    public async Task A_newest_base_that_lacks_a_part_is_a_finding_without_a_check()
+    {
+        await WriteUsualAsync();
+        Damage(PartOfSecondBase, "delete");
+
+        Assert.Matches("The base of .*:35.000Z cannot be used", Assert.Single((await ArchiveTail.ReadAsync(Objects)).Damage.Findings));
+    }
+
+    private ArchivePruner PrunerOf(int retentionSeconds, IArchiveStore? store = null) => new(
+        store is null ? Objects : new ArchiveObjects(store, CancellationToken.None),
+        new ArchivePolicy(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(retentionSeconds)),
+        _clock);
 
     private async Task<ArchiveTail> CheckAsync()
     {

@@ -19,6 +19,33 @@ public sealed class EncryptionTests : WrittenArchive
     }
 
     [Theory]
+    [InlineData("points/000000/0000000004")]
+    [InlineData("parts/0000000003-0000000000000023/000001")]
+    public async Task An_object_that_loses_its_encryption_after_the_first_reading_is_refused(string name)
+    {
+        await WriteUsualAsync();
+        RestoreChoice choice = Find(null);
+        await DecryptAsync(name);
+        using var spool = new GroupSpool(new MemoryStream());
+
+        Exception refusal = Assert.Throws<InvalidDataException>(() => new ArchiveReader(Objects).Export(choice, spool, Stream.Null));
+
+        Assert.Contains($"'{name}' is not encrypted", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_search_for_later_erasures_warns_of_an_unencrypted_object()
+    {
+        await WriteUsualAsync();
+        RestoreChoice choice = Find(20);
+        await DecryptAsync(ArchiveNames.Point(5));
+
+        choice = new ErasureSearch(Objects, (_, _) => choice.LaterErasures, () => new GroupSpool(new MemoryStream())).AddTo(choice);
+
+        Assert.Contains("not encrypted", Assert.Single(choice.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(0)]
     [InlineData(65_535)]
     [InlineData(65_536)]
@@ -145,5 +172,13 @@ public sealed class EncryptionTests : WrittenArchive
         using var plain = new MemoryStream();
         input.CopyTo(plain);
         return plain.ToArray();
+    }
+
+    private async Task DecryptAsync(string name)
+    {
+        byte[] content = await Objects.ReadAsync(name);
+        await Objects.DeleteAsync(name);
+        using IArchiveStore store = ArchiveStores.Open(Folder.FullName);
+        await new ArchiveObjects(store, CancellationToken.None).TryCreateAsync(name, content);
     }
 }

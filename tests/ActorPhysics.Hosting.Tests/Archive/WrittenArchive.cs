@@ -110,7 +110,7 @@ public abstract class WrittenArchive : IDisposable
         return Objects.TryCreateAsync(ArchiveNames.Point(Points), Last.ToMessage());
     }
 
-    private protected async Task BaseAsync(int seconds)
+    private protected async Task BaseAsync(int seconds, BaseName? full = null)
     {
         ulong id = (ulong)seconds * _lineage * EpochAt(seconds);
         await using var file = new PartWriter(Objects, ArchiveNames.PartFolder(Points, id), partBytes: 64, Client.ClientRuntime.Default);
@@ -120,6 +120,7 @@ public abstract class WrittenArchive : IDisposable
         await writer.WriteChunkAsync(default);
         await writer.CompleteAsync();
         ArchivedBytes stored = file.Describe();
+        stored.FullBase = full?.ToString() ?? "";
         stored.Link = IsLinked ? new() { Previous = Last!.Id } : null;
         await Objects.TryCreateAsync(new BaseName(Points, At(seconds)).ToString(), stored);
     }

@@ -71,8 +71,12 @@ public sealed class DifferentialBaseTests : IDisposable
         Assert.Contains(part, refusal.Message, StringComparison.Ordinal);
 
         StoredBase third = await NextBaseAsync(cluster);
+        ArchiveDamage damage = (await ArchiveTail.ReadAsync(Objects)).Damage;
+        Assert.True(damage.Affects(second.Name) && damage.Affects(second.Full.Name));
+        Assert.All(damage.Findings, finding => Assert.Contains(part, finding, StringComparison.Ordinal));
+
         await PruneAllThatMayGoAsync(third);
-        Assert.Equal(third.Full.Name, (await Objects.ListBasesAsync())[0]);
+        Assert.Equal(third.Full.Name, (await Objects.ListStoredBasesAsync())[0]);
         Assert.Empty(new ArchiveReader(Objects).Find(time: null).Warnings);
     }
 

@@ -25,6 +25,11 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     /// <summary>The waits before each further attempt at a read that fails.</summary>
     public IReadOnlyList<TimeSpan> ReadRetries { get; init; } = [];
 
+    public bool RefusesUnencrypted { get; private init; }
+
+    /// <summary>The same archive for a reader that takes unencrypted data for damage.</summary>
+    public ArchiveObjects OnlyEncrypted() => new(store, cancellation) { Keys = Keys, ReadRetries = ReadRetries, RefusesUnencrypted = true };
+
     /// <inheritdoc cref="IArchiveStore.TryCreateAsync"/>
     public Task<bool> TryCreateAsync(string name, ReadOnlySpan<byte> content)
     {
@@ -75,6 +80,11 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
         byte[] content = ArchiveEnvelope.Open(name, stored);
         if (ArchiveNames.HoldsData(name))
         {
+            if (RefusesUnencrypted)
+            {
+                throw new InvalidDataException($"The object '{name}' is not encrypted, so it has been replaced since this restore checked it.");
+            }
+
             HasReadUnencrypted = true;
         }
 
@@ -126,8 +136,20 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     public async Task<bool> HasAllPartsAsync(Wire.Protos.ArchivedBytes bytes) =>
         bytes.Parts == 0 || (await ListAsync(bytes.Folder).ConfigureAwait(false)).Count >= bytes.Parts;
 
-    /// <summary>The oldest comes first.</summary>
-    public async Task<List<BaseName>> ListBasesAsync() =>
+    /// <inheritdoc cref="IArchiveStore.FindRemnantsAsync"/>
+    public Task FindRemnantsAsync(StoreRemnants found) => store.FindRemnantsAsync(found, cancellation);
+
+    /// <summary>The bases at which a restore can begin. The oldest comes first.</summary>
+    public async Task<List<BaseName>> ListBasesAsync()
+    {
+        IReadOnlyList<string> names = await ListAsync(ArchiveNames.Bases).ConfigureAwait(false);
+        List<BaseName> bases = [.. names.Select(BaseName.Parse).OfType<BaseName>()];
+        HashSet<string> starts = [.. names.Where(ArchiveNames.IsStart)];
+        return bases[Math.Max(0, bases.FindLastIndex(name => starts.Contains(ArchiveNames.Start(name))))..];
+    }
+
+    /// <summary>Also the full bases that stay only for their differential ones.</summary>
+    public async Task<List<BaseName>> ListStoredBasesAsync() =>
         [.. (await ListAsync(ArchiveNames.Bases).ConfigureAwait(false)).Select(BaseName.Parse).OfType<BaseName>()];
 
     /// <summary>The numbers of the points after the newest base, in order; those of all points if there is no base.</summary>

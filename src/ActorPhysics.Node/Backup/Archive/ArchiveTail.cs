@@ -3,6 +3,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Backup;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
+using DamagedBase = ActorPhysics.Wire.Protos.DamagedBase;
 
 namespace ActorPhysics.Hosting.Backup;
 
@@ -24,6 +25,12 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
 
     /// <summary>The bases that it names are not among <see cref="Bases"/>.</summary>
     public ArchiveDamage Damage { get; init; } = ArchiveDamage.None;
+
+    /// <summary>The part of <see cref="Damage"/> that the archive's report lacks.</summary>
+    public IReadOnlyList<DamagedBase> Unreported { get; init; } = [];
+
+    /// <summary>The time of the oldest base in the store, even if no restore can begin at it.</summary>
+    public LogTime OldestStored { get; init; }
 
     /// <summary>The fingerprint of the newest base's key; 0 if it is not encrypted.</summary>
     public ulong BaseKey { get; init; }
@@ -58,8 +65,11 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         var damage = new ArchiveDamage(report, [.. bases]);
         bases.RemoveAll(damage.Affects);
         ArchivedBytes? newest = null;
+        List<DamagedBase> unreported = [];
         while (bases.Count > 0 && (newest = await FindWholeAsync(archive, bases[^1], owner, damage).ConfigureAwait(false)) is null)
         {
+            string reason = $"The object '{bases[^1]}', or one that it needs, is damaged, missing or from another cluster.";
+            unreported.Add(new DamagedBase { Name = bases[^1].ToString(), Reason = reason });
             bases.RemoveAt(bases.Count - 1);
         }
 
@@ -78,7 +88,9 @@ internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableAr
         {
             LastWhole = whole,
             MissingPoint = bases is [.., BaseName start] ? FirstMissing(points, start.After) ?? damage.FirstPointAfter(start)?.Number : null,
-            Damage = damage,
+            Damage = damage.With(unreported),
+            Unreported = unreported,
+            OldestStored = (await archive.ListStoredBasesAsync().ConfigureAwait(false)).FirstOrDefault().TakenAt,
             BaseKey = newest?.KeyFingerprint ?? 0,
         };
     }

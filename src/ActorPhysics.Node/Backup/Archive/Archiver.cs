@@ -199,10 +199,10 @@ internal sealed class Archiver
         try
         {
             LogTime restorable = await AdvanceAsync(cut).ConfigureAwait(false);
-            string trouble = $"{_claim.Alarm ?? _bases.Trouble ?? _upkeep.Trouble} {DamageIn(_tail)}".Trim();
+            string trouble = $"{_claim.Alarm ?? _bases.Trouble ?? _bases.Replacement ?? _upkeep.Trouble} {DamageIn(_tail)}".Trim();
             _status = new ArchiveStatus(restorable, trouble, NeedsAttention: trouble.Length > 0, _tail?.Gaps.LastOrDefault())
             {
-                OldestBase = _tail?.Bases is [BaseName oldest, ..] ? oldest.TakenAt : default,
+                OldestBase = _tail?.OldestStored ?? default,
             };
             rest = _tail is { HasBase: true } ? rest - Clock.GetElapsedTime(began) : RetryDelay;
         }

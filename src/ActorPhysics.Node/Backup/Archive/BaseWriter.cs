@@ -5,6 +5,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Backup;
 using Google.Protobuf;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
+using DamagedBase = ActorPhysics.Wire.Protos.DamagedBase;
 
 namespace ActorPhysics.Hosting.Backup;
 
@@ -22,9 +23,13 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
     private long _uploadEnded;
     private TimeSpan _rest;
     private long _logBytes;
+    private volatile string? _replacement;
 
     /// <summary>Null unless the last attempt at a base failed.</summary>
     public string? Trouble { get; private set; }
+
+    /// <summary>Null unless the base that is under way replaces a full one that could not be read.</summary>
+    public string? Replacement => _replacement;
 
     /// <summary>Where parts are being stored; null if none are.</summary>
     public string? Folder => _upload is { IsCompleted: false } ? _folder : null;
@@ -75,6 +80,7 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         }
 
         _upload = null;
+        _replacement = null;
         _uploadEnded = Clock.GetTimestamp();
         Trouble = TroubleOf(upload, "A base could not be stored");
 
@@ -118,6 +124,11 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
     private async Task<(BaseName Name, ArchivedBytes File)> UploadAsync(ArchiveTail tail)
     {
         _logBytes = 0;
+        if (tail.Unreported.Count > 0)
+        {
+            await ArchiveDamage.AddToReportAsync(archive, tail.Unreported).ConfigureAwait(false);
+        }
+
         try
         {
             if (await FindFullBaseAsync(tail).ConfigureAwait(false) is { } full)
@@ -125,12 +136,26 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
                 return await UploadAsync(tail.Last!, full).ConfigureAwait(false);
             }
         }
-        catch (InvalidDataException)
+        catch (InvalidDataException fault)
         {
-            // The full base is damaged, so a new one takes its place.
+            _replacement = $"A new full base is being stored, because the last one could not be read: {fault.Message}";
+            await ReportDamageAsync(tail).ConfigureAwait(false);
         }
 
         return await UploadAsync(tail.Last!, full: null).ConfigureAwait(false);
+    }
+
+    /// <summary>Reports the newest bases, back to the last whole one.</summary>
+    private async Task ReportDamageAsync(ArchiveTail tail)
+    {
+        ArchiveCheck check = await ArchiveCheck.OpenAsync(archive).ConfigureAwait(false);
+        List<DamagedBase> found = [];
+        for (int i = tail.Bases.Length - 1; i >= 0 && await check.FindDamageAsync(tail.Bases[i]).ConfigureAwait(false) is { } reason; i--)
+        {
+            found.Add(new DamagedBase { Name = tail.Bases[i].ToString(), Reason = reason });
+        }
+
+        await ArchiveDamage.AddToReportAsync(archive, found).ConfigureAwait(false);
     }
 
     /// <summary>The base from which the next one only stores its differences; null if a full one is due.</summary>

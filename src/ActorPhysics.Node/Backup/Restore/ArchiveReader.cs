@@ -18,6 +18,9 @@ internal sealed record RestoreChoice(BaseName Base, ulong Point, BackupManifest 
 
     /// <summary>What was erased after that point, and is not to come back.</summary>
     public ByteString LaterErasures { get; init; } = ByteString.Empty;
+
+    /// <summary>Whether all objects were encrypted when they were checked. A later reading then takes no others.</summary>
+    public bool IsEncrypted { get; init; }
 }
 
 /// <summary>Finds and fetches what an archive has for a time. It only reads, and it blocks. See docs/design/archive.md.</summary>
@@ -77,8 +80,9 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
             if (obstacle is null || stopsAtDamage)
             {
                 IEnumerable<string> passed = damage.Select(fault => $"{fault} The base of {ArchiveTime.Text(start.TakenAt)} is used instead.");
-                string[] general = [.. EncryptionWarnings(), .. ClockWarnings(bases, last, time), .. RivalWarnings()];
-                return choice with { Warnings = [.. passed, .. choice.Warnings, .. general] };
+                string[] general = [.. ClockWarnings(bases, last, time), .. RivalWarnings()];
+                bool isEncrypted = !archive.HasReadUnencrypted;
+                return choice with { Warnings = [.. passed, .. choice.Warnings, .. EncryptionWarnings(), .. general], IsEncrypted = isEncrypted };
             }
 
             refusal = Refusal(string.Join(' ', damage.Union([obstacle], StringComparer.Ordinal)), choice);
@@ -94,6 +98,11 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
     /// <returns>The checks that are left to a replay.</returns>
     public DigestChecks Fetch(RestoreChoice choice, GroupSpool spool)
     {
+        if (choice.IsEncrypted && !archive.RefusesUnencrypted)
+        {
+            return new ArchiveReader(archive.OnlyEncrypted()).Fetch(choice, spool);
+        }
+
         Dictionary<GroupId, BackupGroup> wanted = choice.Manifest.Groups.ToDictionary(group => group.Id);
         HashSet<GroupId> replayed = [];
         HashSet<GroupId> begun = [];
@@ -172,6 +181,11 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
 
         writer.CompleteAsync().GetAwaiter().GetResult();
     }
+
+    /// <summary>Covers all that has been read so far.</summary>
+    public string[] EncryptionWarnings() => archive is { Keys.Current: not null, HasReadUnencrypted: true }
+        ? ["Objects of that time are not encrypted, so the key cannot show that nobody has changed them."]
+        : [];
 
     /// <summary>Only the groups of spaces lack a name, and a manifest does not say which of them hold entities.</summary>
     private static bool MayErase(RestoreChoice choice, BackupGroup group) => !choice.LaterErasures.IsEmpty && group.Name.Length == 0;
@@ -300,10 +314,6 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
         {
             Warnings = point.IsContested ? [$"Two copies of the cluster ran at that time. This is the data of {point.Writer?.Name}."] : [],
         };
-
-    private string[] EncryptionWarnings() => archive is { Keys.Current: not null, HasReadUnencrypted: true }
-        ? ["Objects of that time are not encrypted, so the key cannot show that nobody has changed them."]
-        : [];
 
     /// <summary>A note stays when the cluster that wrote the archive has stopped, and the refused one went on.</summary>
     private string[] RivalWarnings() =>

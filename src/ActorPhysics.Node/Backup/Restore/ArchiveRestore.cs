@@ -143,7 +143,11 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
     private static string MarkerOf(NodeId node, GroupId group) => $"restore/imported/{group.Value}-n{node.Value}";
 
     private static RestoreChoice ChoiceOf(RestorePlan plan) =>
-        new(BaseName.Parse(plan.Base)!.Value, plan.Point, BackupManifest.FromMessage(plan.Manifest)) { LaterErasures = plan.LaterErasures };
+        new(BaseName.Parse(plan.Base)!.Value, plan.Point, BackupManifest.FromMessage(plan.Manifest))
+        {
+            LaterErasures = plan.LaterErasures,
+            IsEncrypted = plan.IsEncrypted,
+        };
 
     private void AddLaterErasures(RestorePlan plan)
     {
@@ -151,7 +155,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
         {
             RestoreChoice choice = Guarded(() => new ErasureSearch(Source, read, () => GroupSpool.In(scratchFolder)).AddTo(ChoiceOf(plan)));
             plan.LaterErasures = choice.LaterErasures;
-            plan.Warnings.Add(choice.Warnings);
+            plan.Warnings.Add(choice.Warnings.RemoveRange(plan.Warnings, StringComparer.Ordinal));
         }
     }
 

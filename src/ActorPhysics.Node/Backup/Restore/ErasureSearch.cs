@@ -15,6 +15,12 @@ internal sealed class ErasureSearch(ArchiveObjects archive, ErasureReader read, 
     /// <inheritdoc cref="ArchiveReader" path="/remarks"/>
     public RestoreChoice AddTo(RestoreChoice choice)
     {
+        RestoreChoice found = Search(choice);
+        return found with { Warnings = [.. found.Warnings.Union(new ArchiveReader(archive).EncryptionWarnings(), StringComparer.Ordinal)] };
+    }
+
+    private RestoreChoice Search(RestoreChoice choice)
+    {
         List<BaseName> bases = archive.ListBasesAsync().GetAwaiter().GetResult();
         ulong number = archive.ListLastPointsAsync(bases).GetAwaiter().GetResult().LastOrDefault(bases[^1].After);
         RestorePoint? last = archive.FindPointAsync(number, owner: null).GetAwaiter().GetResult();

@@ -61,7 +61,7 @@ internal sealed class PointChain(ArchiveObjects archive, BaseName start, BackupM
     {
         Dictionary<GroupId, BackupGroup> before = _previous?.Manifest.Groups.ToDictionary(group => group.Id) ?? _based;
         Dictionary<GroupId, (ulong Index, ulong Hash)> reached = [];
-        foreach ((ArchivedLog log, byte[] framed) in LogsOf(point))
+        foreach ((ArchivedLog log, byte[] framed) in LogsOf(archive, point))
         {
             var group = new GroupId(log.Group);
             ulong preceding = log.Entries[0].Index - 1;
@@ -121,7 +121,7 @@ internal sealed class PointChain(ArchiveObjects archive, BaseName start, BackupM
         }
     }
 
-    private IEnumerable<(ArchivedLog Log, byte[] Framed)> LogsOf(RestorePoint point)
+    public static IEnumerable<(ArchivedLog Log, byte[] Framed)> LogsOf(ArchiveObjects archive, RestorePoint point)
     {
         using Stream logs = PartReader.Open(archive, point.Logs);
         byte[] length = new byte[sizeof(int)];

@@ -114,6 +114,7 @@ internal sealed class RestoreAgreement(RestoreRequest request, ArchiveObjects so
             Manifest = RestoreFolder.UnderNewId(choice.Manifest, clock.GetUtcNow()).ToMessage(),
             Held = request.IsHeld,
             Warnings = { choice.Warnings },
+            IsEncrypted = choice.IsEncrypted,
         };
     }
 }

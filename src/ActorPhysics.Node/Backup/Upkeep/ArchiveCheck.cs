@@ -6,7 +6,8 @@ namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Reads an archive's objects to find those that are damaged, missing or of another history. It replays nothing.</summary>
 /// <param name="rest">Is awaited between reads.</param>
-internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? owner, Func<Task> rest)
+/// <param name="damagedParts">The part at which each base has failed. It is read first, so that a damaged base is not downloaded again.</param>
+internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? owner, Func<Task> rest, Dictionary<BaseName, string> damagedParts)
 {
     private const int PointsAtOnce = 8;
 
@@ -15,8 +16,9 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
     private readonly Dictionary<BaseName, ulong> _pointsBeforeBases = [];
 
     /// <param name="rest">Null to read without pauses.</param>
-    public static async Task<ArchiveCheck> OpenAsync(ArchiveObjects archive, Func<Task>? rest = null) =>
-        new(archive, await archive.FindOwnerAsync().ConfigureAwait(false), rest ?? (static () => Task.CompletedTask));
+    public static async Task<ArchiveCheck> OpenAsync(
+        ArchiveObjects archive, Func<Task>? rest = null, Dictionary<BaseName, string>? damagedParts = null) =>
+        new(archive, await archive.FindOwnerAsync().ConfigureAwait(false), rest ?? (static () => Task.CompletedTask), damagedParts ?? []);
 
     /// <summary>What is pruned meanwhile counts as missing, and <see cref="ArchiveDamage"/> leaves it out.</summary>
     public async Task<Protos.CheckReport> RunAsync(LogTime now)
@@ -53,8 +55,17 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
             Protos.ArchivedBytes file = await archive.ReadBaseAsync(name).ConfigureAwait(false);
             RequireOwn(file.Link?.Owner, name.ToString());
             _pointsBeforeBases[name] = file.Link?.Previous ?? 0;
-            await ReadPartsAsync(file).ConfigureAwait(false);
+            if (damagedParts.TryGetValue(name, out string? suspect))
+            {
+                await archive.ReadAsync(suspect).ConfigureAwait(false);
+            }
+
             damage = BaseName.Parse(file.FullBase) is { } full ? await FindDamageAsync(full).ConfigureAwait(false) : null;
+            if (damage is null)
+            {
+                await ReadPartsAsync(file, beforeEach: part => damagedParts[name] = part).ConfigureAwait(false);
+                damagedParts.Remove(name);
+            }
         }
         catch (InvalidDataException fault)
         {
@@ -106,12 +117,14 @@ internal sealed class ArchiveCheck(ArchiveObjects archive, Protos.ArchiveOwner? 
             : ReadPartsAsync(point.Logs);
     }
 
-    private async Task ReadPartsAsync(Protos.ArchivedBytes bytes)
+    private async Task ReadPartsAsync(Protos.ArchivedBytes bytes, Action<string>? beforeEach = null)
     {
         for (uint number = 0; number < bytes.Parts; number++)
         {
             await rest().ConfigureAwait(false);
-            await archive.ReadAsync(ArchiveNames.Part(bytes.Folder, number)).ConfigureAwait(false);
+            string part = ArchiveNames.Part(bytes.Folder, number);
+            beforeEach?.Invoke(part);
+            await archive.ReadAsync(part).ConfigureAwait(false);
         }
     }
 

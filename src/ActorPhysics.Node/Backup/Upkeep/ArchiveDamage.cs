@@ -36,6 +36,19 @@ internal sealed class ArchiveDamage(Protos.CheckReport report, IReadOnlyList<Bas
         await archive.DeleteAllAsync(earlier.SkipLast(1)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>Adds damage that was found between two checks to the last report, so that it still shows once a new base is stored.</summary>
+    public static async Task AddToReportAsync(ArchiveObjects archive, IReadOnlyList<Protos.DamagedBase> found)
+    {
+        Protos.CheckReport report = await ReadReportAsync(archive).ConfigureAwait(false);
+        if (found.Where(each => report.Bases.All(known => known.Name != each.Name)).ToArray() is [_, ..] added)
+        {
+            report.Bases.Add(added);
+            await StoreReportAsync(archive, report).ConfigureAwait(false);
+        }
+    }
+
+    public ArchiveDamage With(IEnumerable<Protos.DamagedBase> found) => new(new Protos.CheckReport(report) { Bases = { found } }, bases);
+
     public bool Affects(BaseName name) => report.Bases.Any(damaged => damaged.Name == name.ToString());
 
     /// <summary>Null if no point after the base is damaged.</summary>

@@ -3,10 +3,11 @@ using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;
 
-/// <summary>Deletes what has expired, and the uploads that have stood still for long. It writes nothing, so it also works in a full store.</summary>
+/// <summary>Deletes what has expired, and the uploads that have stood still for long. It also works in a full store.</summary>
 internal sealed class ArchivePruner(ArchiveObjects archive, ArchivePolicy policy, TimeProvider clock)
 {
     private readonly UnfinishedUploads _uploads = new(archive);
+    private readonly Dictionary<BaseName, string> _damagedParts = [];
 
     // When each upload was first seen with so many parts.
     private Dictionary<(string Folder, int Parts), long> _uploadsSeenAt = [];
@@ -28,8 +29,8 @@ internal sealed class ArchivePruner(ArchiveObjects archive, ArchivePolicy policy
         await DeleteStalledAsync(from: bases is [.., BaseName previous, _] ? previous.After : 0, ownUpload).ConfigureAwait(false);
 
         int expired = ArchiveRetention.CountExpired(bases, now, policy, clock.GetElapsedTime(_newestSeenAt));
-        ArchiveCheck check = await ArchiveCheck.OpenAsync(archive, rest).ConfigureAwait(false);
-        int deletable = await ArchiveRetention.CountDeletableAsync(archive, check, bases, expired).ConfigureAwait(false);
+        ArchiveCheck check = await ArchiveCheck.OpenAsync(archive, rest, _damagedParts).ConfigureAwait(false);
+        int deletable = await ArchiveRetention.CountDeletableAsync(check, bases, expired).ConfigureAwait(false);
         await ArchiveRetention.DeleteOldestAsync(archive, bases, deletable).ConfigureAwait(false);
     }
 

@@ -32,10 +32,9 @@ internal static class ArchiveRetention
     /// How many of the expired bases can go. The oldest base that stays is read first. If it is damaged, an earlier one stays to stand in for it,
     /// so the last whole base is never deleted.
     /// </summary>
-    public static async Task<int> CountDeletableAsync(ArchiveObjects archive, ArchiveCheck check, List<BaseName> bases, int expired)
+    public static async Task<int> CountDeletableAsync(ArchiveCheck check, List<BaseName> bases, int expired)
     {
-        while ((expired = await CountUnneededAsync(archive, bases, expired).ConfigureAwait(false)) > 0
-            && await check.FindDamageAsync(bases[expired]).ConfigureAwait(false) is not null)
+        while (expired > 0 && await check.FindDamageAsync(bases[expired]).ConfigureAwait(false) is not null)
         {
             expired--;
         }
@@ -43,41 +42,70 @@ internal static class ArchiveRetention
         return expired;
     }
 
-    /// <summary>Deletes the oldest bases, and then what only they needed, so that a crash leaves no base without its parts or points.</summary>
-    public static async Task DeleteOldestAsync(ArchiveObjects archive, List<BaseName> bases, int count)
+    /// <summary>The full bases that must stay for differential ones when the oldest bases go.</summary>
+    public static async Task<HashSet<BaseName>> FindNeededAsync(ArchiveObjects archive, List<BaseName> bases, int count)
     {
-        // A differential base goes before its full one.
-        foreach (BaseName name in bases.Take(count).Reverse())
+        HashSet<BaseName> needed = [];
+        foreach (BaseName kept in bases.Skip(count))
         {
-            await archive.DeleteAsync(name.ToString()).ConfigureAwait(false);
-        }
-
-        // An earlier attempt may have failed after it deleted the bases.
-        if (count == 0 && (bases.Count == 0 || !await archive.HasPointAsync(bases[0].After - 1).ConfigureAwait(false)))
-        {
-            return;
-        }
-
-        foreach (string folder in (string[])[ArchiveNames.Parts, ArchiveNames.Points])
-        {
-            IReadOnlyList<string> names = await archive.ListAsync(folder).ConfigureAwait(false);
-            await archive.DeleteAllAsync(names.Where(name => ArchiveNames.PointOf(name) < bases[count].After)).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>How many of the expired bases precede every full base that a remaining one needs.</summary>
-    private static async Task<int> CountUnneededAsync(ArchiveObjects archive, List<BaseName> bases, int expired)
-    {
-        for (int index = bases.Count - 1; expired > 0 && index >= expired; index--)
-        {
-            if (await archive.FindWholeAsync(bases[index].ToString(), Wire.Protos.ArchivedBytes.Parser).ConfigureAwait(false) is { } file
+            if (await archive.FindWholeAsync(kept.ToString(), Wire.Protos.ArchivedBytes.Parser).ConfigureAwait(false) is { } file
                 && BaseName.Parse(file.FullBase) is { } full
-                && bases.IndexOf(full) is >= 0 and var needed)
+                && bases.IndexOf(full) < count)
             {
-                expired = Math.Min(expired, needed);
+                needed.Add(full);
             }
         }
 
-        return expired;
+        return needed;
+    }
+
+    /// <summary>Deletes the oldest bases, and then what only they needed, so that a crash leaves no base without its parts or points.</summary>
+    public static async Task DeleteOldestAsync(ArchiveObjects archive, List<BaseName> bases, int count)
+    {
+        if (count == 0)
+        {
+            // An earlier attempt may have failed after it deleted the bases.
+            if (bases is [BaseName oldest, ..] && await archive.HasPointAsync(oldest.After - 1).ConfigureAwait(false))
+            {
+                await DeletePartsAndPointsAsync(archive, oldest.After).ConfigureAwait(false);
+            }
+
+            return;
+        }
+
+        HashSet<BaseName> needed = await FindNeededAsync(archive, bases, count).ConfigureAwait(false);
+        Task MarkStartAsync() => needed.Count == 0 ? Task.CompletedTask : archive.TryCreateAsync(ArchiveNames.Start(bases[count]), []);
+
+        // A full store takes the mark only after the deletions. Until then, the points after the needed base count as missing.
+        Task marking = MarkStartAsync();
+        await marking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A differential base goes before its full one.
+        IReadOnlyList<string> names = await archive.ListAsync(ArchiveNames.Bases).ConfigureAwait(false);
+        foreach (string name in names.Where(name => string.CompareOrdinal(name, bases[count].ToString()) < 0).Reverse())
+        {
+            if (BaseName.Parse(name) is { } earlier ? !needed.Contains(earlier) : ArchiveNames.IsStart(name))
+            {
+                await archive.DeleteAsync(name).ConfigureAwait(false);
+            }
+        }
+
+        await DeletePartsAndPointsAsync(archive, bases[count].After).ConfigureAwait(false);
+        if (!marking.IsCompletedSuccessfully)
+        {
+            await MarkStartAsync().ConfigureAwait(false);
+        }
+    }
+
+    private static async Task DeletePartsAndPointsAsync(ArchiveObjects archive, ulong before)
+    {
+        HashSet<ulong> ofBases = [.. (await archive.ListStoredBasesAsync().ConfigureAwait(false)).Select(name => name.After)];
+        foreach (string folder in (string[])[ArchiveNames.Parts, ArchiveNames.Points])
+        {
+            IReadOnlyList<string> names = await archive.ListAsync(folder).ConfigureAwait(false);
+            await archive.DeleteAllAsync(names.Where(IsUnneeded)).ConfigureAwait(false);
+        }
+
+        bool IsUnneeded(string name) => ArchiveNames.PointOf(name) is { } number && number < before && !ofBases.Contains(number);
     }
 }

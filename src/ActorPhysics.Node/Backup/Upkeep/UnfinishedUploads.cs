@@ -21,7 +21,7 @@ internal sealed class UnfinishedUploads(ArchiveObjects archive)
         _finished.RemoveWhere(folder => !folders.Contains(folder));
 
         List<UnfinishedUpload> found = [];
-        List<BaseName> bases = await archive.ListBasesAsync().ConfigureAwait(false);
+        List<BaseName> bases = await archive.ListStoredBasesAsync().ConfigureAwait(false);
         foreach (IGrouping<string, string> folder in folders.Where(folder => !_finished.Contains(folder.Key)))
         {
             ulong number = ArchiveNames.PointOf(folder.First())!.Value;
