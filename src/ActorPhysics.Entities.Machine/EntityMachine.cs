@@ -147,6 +147,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         }
     }
 
+    public UntracedPage FindUntraced(ByteString from) => UntracedFeature.Find(Tables, from);
+
     public bool IsRemoving(ulong clock) => Array.Exists(Feature.All, feature => feature.IsRemoving(Tables, clock));
 
     public void EraseAgain(ReplicatedState shard, ReadOnlySpan<byte> erasures) => LaterErasures.Repeat(shard, Tables, erasures);

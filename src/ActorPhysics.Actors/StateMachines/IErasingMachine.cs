@@ -1,4 +1,6 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -9,6 +11,10 @@ internal interface IErasingMachine
 
     /// <summary>Whether background steps may still have data to remove for an erasure up to this clock.</summary>
     bool IsRemoving(ulong clock);
+
+    /// <summary>Searches a bounded part of the state for what an erasure without a tombstone may have left.</summary>
+    /// <param name="from">Empty for the first page.</param>
+    UntracedPage FindUntraced(ByteString from);
 
     /// <summary>Repeats, in a state from a backup, the erasures that came after it.</summary>
     /// <param name="shard">The state that holds this machine.</param>

@@ -29,11 +29,14 @@ internal static class ScrubCommand
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
             string? trouble = await FindShardTroubleAsync(client, cancellation);
+
+            // What leaves the state after the order may stay in the files.
+            List<string> untraced = await UntracedSearch.RunAsync(client, cancellation);
             ScrubSurvey survey = parsed.GetValue(status)
                 ? await ScrubSurvey.TakeAsync(client, order: 0, cancellation)
                 : await ScrubAsync(client, wait.Of(parsed), cancellation);
-            survey = survey with { ShardTrouble = trouble };
-            await Console.Error.WriteLineAsync("erasures that were made while a node ran 0.4.0 are not covered: see docs/upgrading.md");
+            survey = survey with { ShardTrouble = trouble, Untraced = untraced };
+            survey = survey with { Archive = await ArchiveVerdict.FindAsync(client, survey, wait.Of(parsed), cancellation) };
             if (parsed.GetValue(json))
             {
                 JsonText.Print(survey.ToJson());

@@ -9,50 +9,54 @@ using Google.Protobuf;
 namespace ActorPhysics.Cli.Entities;
 
 /// <param name="Report">Null if the node did not answer, and <paramref name="Trouble"/> then says why.</param>
-internal sealed record ScrubbedNode(string Name, ScrubReport? Report, string Trouble);
+internal sealed record ScrubbedNode(string Name, NodeAddress Address, ScrubReport? Report, string Trouble);
 
 /// <summary>What the nodes say of erased data in their files.</summary>
 /// <param name="IsOrdered">Whether they were told to scrub. Only the erasures before that order count then.</param>
 /// <param name="Pending">The messages and calls that hold erased data.</param>
 internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pending)
 {
-    /// <summary>The archive does not count, since only time cleans it.</summary>
-    public bool IsClean => Pending == 0 && ShardTrouble is null && Nodes.All(IsNodeClean);
+    /// <summary>The archive does not count, since no scrub cleans it.</summary>
+    public bool IsClean => !HasPending && ShardTrouble is null && Nodes.All(IsNodeClean);
 
     /// <summary>Why a shard did not answer, whose erasures the nodes may then not know; null if all did.</summary>
     public string? ShardTrouble { get; init; }
 
-    private ulong RemovedAt => Nodes.Max(node => node.Report?.RemovedAt) ?? 0;
+    /// <summary>What <see cref="UntracedSearch"/> has found.</summary>
+    public IReadOnlyList<string> Untraced { get; init; } = [];
 
-    /// <summary>Null too without an erasure on record, since the archive may still have one that an earlier release has made.</summary>
-    private ArchiveReach? Archive =>
-        RemovedAt == 0 ? null : Nodes.Select(node => node.Report?.Archive).OfType<ArchiveReach>().MaxBy(archive => archive.Begins);
+    public ArchiveVerdict? Archive { get; init; }
 
-    /// <summary>0 if it is clean already.</summary>
-    private ulong ArchiveCleanBy => Archive is { } archive && RemovedAt > archive.Begins ? RemovedAt + archive.KeptMs : 0;
+    public ulong RemovedAt => Nodes.Max(node => node.Report?.RemovedAt) ?? 0;
+
+    private bool HasPending => Pending > 0 || Untraced.Count > 0;
+
+    public static async Task<ScrubReport> AskAsync(ActorPhysicsClient client, NodeAddress node, ScrubRequest request, CancellationToken cancellation)
+    {
+        TimeSpan timeout = client.Options.RequestTimeout;
+        ReadOnlyMemory<byte> answer = await client.OrderAsync(node, RequestKind.Scrub, default, request.ToByteArray(), timeout, cancellation);
+        return ScrubReport.Parser.ParseFrom(answer.Span);
+    }
 
     /// <param name="order">0 to begin nothing.</param>
     public static async Task<ScrubSurvey> TakeAsync(ActorPhysicsClient client, ulong order, CancellationToken cancellation)
     {
         List<NodeReport> found = await client.SurveyAsync(operation: default, only: default, patience: null, cancellation);
-        ScrubbedNode[] nodes = await Task.WhenAll(found.OrderBy(node => node.Status?.Node.Value ?? ulong.MaxValue).Select(AskAsync));
+        ScrubbedNode[] nodes = await Task.WhenAll(found.OrderBy(node => node.Status?.Node.Value ?? ulong.MaxValue).Select(ReportOfAsync));
         return new ScrubSurvey(nodes, order != 0, nodes.Sum(node => node.Report?.Pending ?? 0));
 
-        async Task<ScrubbedNode> AskAsync(NodeReport node)
+        async Task<ScrubbedNode> ReportOfAsync(NodeReport node)
         {
             string name = node.Status is null ? $"{node.Address}" : $"{node.Status.Node}";
             try
             {
-                byte[] request = new ScrubRequest { Order = order }.ToByteArray();
-                TimeSpan timeout = client.Options.RequestTimeout;
-                ScrubReport? report = node.Status is null ? null : ScrubReport.Parser.ParseFrom(
-                    (await client.OrderAsync(node.Address, RequestKind.Scrub, default, request, timeout, cancellation)).Span);
-                return new ScrubbedNode(name, report, node.Trouble);
+                ScrubReport? report = node.Status is null ? null : await AskAsync(client, node.Address, new() { Order = order }, cancellation);
+                return new ScrubbedNode(name, node.Address, report, node.Trouble);
             }
             catch (RequestException fault) when (!cancellation.IsCancellationRequested)
             {
                 bool isOld = fault is RequestRefusedException { Outcome: ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup };
-                return new ScrubbedNode(name, Report: null, isOld ? "it runs a release that does not scrub" : fault.Message);
+                return new ScrubbedNode(name, node.Address, Report: null, isOld ? "it runs a release that does not scrub" : fault.Message);
             }
         }
     }
@@ -75,10 +79,14 @@ internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pe
             yield return $"pending: {Pending} calls or messages of erased entities keep their data until they end; see 'actorphysics outbox'";
         }
 
+        foreach (string finding in Untraced)
+        {
+            yield return $"pending: {finding}";
+        }
+
         if (Archive is not null)
         {
-            string pending = Pending > 0 ? ", apart from what is pending" : "";
-            yield return ArchiveCleanBy == 0 ? $"archive: clean{pending}" : $"archive: will be clean by {TextOf(ArchiveCleanBy)}{pending}";
+            yield return $"archive: {Archive.Describe(HasPending)}";
         }
     }
 
@@ -96,7 +104,8 @@ internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pe
             ["nextRound"] = TextOf(node.Report?.NextRound ?? 0),
             ["detail"] = Describe(node),
         }),
-        ["archive"] = Archive is null ? null : new JsonObject { ["clean"] = ArchiveCleanBy == 0, ["cleanBy"] = TextOf(ArchiveCleanBy) },
+        ["untraced"] = JsonText.ArrayOf(Untraced, finding => finding),
+        ["archive"] = Archive?.ToJson(HasPending),
     };
 
     private static string? TextOf(ulong time) => time == 0 ? null : ArchiveTime.Text(new LogTime(time));

@@ -49,6 +49,7 @@ internal abstract class Feature
         new PutBacksFeature(),
         new SteeringFeature(),
         new TransitFeature(),
+        new UntracedFeature(),
     ];
 
     public abstract Table[] Tables { get; }

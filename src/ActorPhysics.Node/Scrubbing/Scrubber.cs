@@ -32,6 +32,7 @@ internal sealed class Scrubber(NodeCore node) : ITimerTarget
 
     private readonly Dictionary<GroupId, object?> _clean = [];
     private readonly List<(ulong Id, MonotonicTime At)> _orders = [];
+    private readonly List<(ulong Id, Task<ArchiveFindings> Work)> _inspections = [];
     private readonly MonotonicTime _started = node.Loop.Now;
     private readonly LogTime _startedAt = node.Clock.WallTime;
     private TimerHandle _timer = TimerHandle.None;
@@ -59,6 +60,9 @@ internal sealed class Scrubber(NodeCore node) : ITimerTarget
     // Damaged files can hold what was erased two intervals before the repair, which leaves less than one.
     private TimeSpan KeepsDamagedFor => Deadline / 4;
 
+    private IEnumerable<ReplicaActor> Shards =>
+        node.Replicas.Actors.Where(replica => replica is { Role: not LineRole.Retired, KeepsState: true, Engine.State.Machine: IErasingMachine });
+
     private bool HasOpenOrder => _orders is [.., var last] && (_lastWhole is not { } whole || whole.Began <= last.At);
 
     public static void Answer(NodeCore node, AdminRequests.PendingReply reply, in ClientRequest request)
@@ -66,7 +70,13 @@ internal sealed class Scrubber(NodeCore node) : ITimerTarget
         if (GeneratedMessages.TryParse(ScrubRequest.Parser, request.Operation, out ScrubRequest? asked))
         {
             node.Loops?.Pause();
-            reply.Answer(node.Scrubber.Report(asked.Order).ToByteArray());
+            ScrubReport report = asked switch
+            {
+                { Search: { } position } => new() { Untraced = node.Scrubber.FindUntraced(position) },
+                { Inspection: not 0 } => new() { Inspection = node.Scrubber.InspectArchive(asked.Inspection, new LogTime(asked.RemovedAt)) },
+                _ => node.Scrubber.Report(asked.Order),
+            };
+            reply.Answer(report.ToByteArray());
         }
         else
         {
@@ -168,9 +178,36 @@ internal sealed class Scrubber(NodeCore node) : ITimerTarget
     }
 
     private IEnumerable<(bool Leads, ErasureStatus Status)> ReadShards() =>
-        from replica in node.Replicas.Actors
-        where replica is { Role: not LineRole.Retired, KeepsState: true, Engine.State.Machine: IErasingMachine }
+        from replica in Shards
         select (replica.Role == LineRole.Leader, replica.ReadState(static state => ((IErasingMachine)state.Machine).Erasures));
+
+    /// <summary>A large archive takes longer to list than a request may wait, so the caller asks again.</summary>
+    private ArchiveFindings InspectArchive(ulong id, LogTime removedAt)
+    {
+        if (_inspections.Find(each => each.Id == id).Work is not { } work)
+        {
+            work = Task.Run(() => ArchiveInspection.RunAsync(node.Options.Archive, removedAt), CancellationToken.None);
+            _inspections.RemoveRange(0, _inspections.Count / MaxOrders);
+            _inspections.Add((id, work));
+        }
+
+        return work.IsCompleted ? work.Result : new ArchiveFindings { IsRunning = true };
+    }
+
+    private UntracedPage FindUntraced(SearchPosition position)
+    {
+        if (Shards.Where(replica => replica.Group.Value >= position.Group).MinBy(replica => replica.Group.Value) is not { } shard)
+        {
+            return new UntracedPage();
+        }
+
+        ByteString from = shard.Group.Value == position.Group ? position.From : ByteString.Empty;
+
+        // A store that has failed is an obstacle of the round.
+        UntracedPage page = shard.ReadState(state => ((IErasingMachine)state.Machine).FindUntraced(from)) ?? new UntracedPage();
+        page.Next = page.Next is { } rest ? new(rest) { Group = shard.Group.Value } : new() { Group = shard.Group.Value + 1 };
+        return page;
+    }
 
     /// <summary>Returns when the order first came.</summary>
     private MonotonicTime Accept(ulong order)

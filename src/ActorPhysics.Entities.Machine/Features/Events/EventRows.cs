@@ -73,6 +73,10 @@ internal static class EventRows
         }
     }
 
+    /// <summary>The clock of the mark of the entity's last erasure; 0 if it has none.</summary>
+    public static ulong ErasedAt(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        HeadOf(tables, entity).ErasedThrough is > 0 and var last ? tables.Find(KeyOf(entity, last + 1), EventRow.Parser)!.Clock : 0;
+
     public static HistoryPage ReadHistory(EntityTables tables, ReadOnlySpan<byte> entity, ReadHistory read)
     {
         var page = new HistoryPage();

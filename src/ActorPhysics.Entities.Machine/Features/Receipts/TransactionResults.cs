@@ -24,7 +24,7 @@ internal static class TransactionResults
     private const ulong IdleStepMs = 60_000;
     private const ulong BusyStepMs = 1000;
 
-    private static ReadOnlySpan<byte> Prefix => "$transaction/"u8;
+    public static ReadOnlySpan<byte> Prefix => "$transaction/"u8;
 
     /// <summary>Where all receipts of one key are stored. No entity type has such a name.</summary>
     public static ByteString KeyOf(ByteString receipt) => ByteString.CopyFrom([.. Prefix, .. receipt.Span]);

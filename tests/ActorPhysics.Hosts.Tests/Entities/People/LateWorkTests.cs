@@ -136,6 +136,11 @@ public sealed class LateWorkTests
             await new ControlClient(await first.ConnectAsync()).MergeIntoAsync("entities", 2);
             await first.UntilArchivedAsync();
             Assert.Contains("archive: will be clean by", (await first.RunAsync("entities", "scrub")).Output);
+
+            await File.WriteAllTextAsync(Path.Combine(archive, "_partial", "left.partial"), "anna");
+            string report = $"{await first.RunAsync("entities", "scrub", "--status")}";
+            Assert.Matches("archive: not clean: .*temporary files", report);
+            Assert.DoesNotContain("0.4.0", report);
         }
 
         string[] get = ["entities", "get", "person", "anna", "--backup", archive, "--at", before];
