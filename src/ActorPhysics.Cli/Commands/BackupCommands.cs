@@ -106,8 +106,8 @@ internal static class BackupCommands
 
     private static async Task WarnOfPlainFileAsync(ActorPhysicsClient client, CancellationToken cancellation)
     {
-        if (BackupKeys.Load().Current is null
-            && (await client.SurveyAsync(SurveyTimeout, cancellation).ConfigureAwait(false)).Any(node => node.Status?.Archive?.IsEncrypted == true))
+        List<NodeReport> nodes = BackupKeys.Load().Current is null ? await client.SurveyAsync(SurveyTimeout, cancellation).ConfigureAwait(false) : [];
+        if (nodes.Exists(node => node.Status?.Archive?.IsEncrypted == true))
         {
             string warning = $"warning: The cluster encrypts its archive, but this file is not encrypted. Set {BackupKeys.Variable} to encrypt it.";
             await Console.Error.WriteLineAsync(warning).ConfigureAwait(false);
