@@ -150,6 +150,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         }
     }
 
+    public UntracedPage FindUntraced(ByteString from) => UntracedFeature.Find(Tables, from);
+
     public bool IsRemoving(ulong clock) => Array.Exists(Feature.All, feature => feature.IsRemoving(Tables, clock));
 
     public void EraseAgain(ReplicatedState shard, ReadOnlySpan<byte> erasures, GroupId taker) =>

@@ -50,6 +50,7 @@ internal abstract class Feature
         new SteeringFeature(),
         new StepsFeature(),
         new TransitFeature(),
+        new UntracedFeature(),
     ];
 
     public abstract Table[] Tables { get; }
