@@ -110,6 +110,22 @@ public sealed class PutBackWorkTests
         Assert.Equal(1, Run(attempts: 10));
     }
 
+    [Fact]
+    public void An_answer_that_comes_back_keeps_the_time_of_its_arrival()
+    {
+        Send request = Call("cards");
+        request.Message.StepTag = 1;
+        _shard.Commit(Order, Sending(request));
+        Run(attempts: 1);
+        PutBack line = Export();
+        Run(attempts: 10);
+        _shard.Wait(60_000);
+
+        _shard.Commit(Order, new Outcome { PutBack = line });
+
+        Assert.Equal([new StepAnswer { Tag = 1, Time = Start }], StepsFeature.Read(_shard.Machine.Tables, Key).Answers);
+    }
+
     private PutBack Export()
     {
         var line = new PutBack();

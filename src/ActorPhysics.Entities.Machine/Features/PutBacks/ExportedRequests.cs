@@ -56,6 +56,12 @@ internal static class ExportedRequests
                 continue;
             }
 
+            if (StepsFeature.IsAnswer(item))
+            {
+                // It arrived before the backup, and so perhaps before a delay that is overdue by now.
+                StepsFeature.NoteEnd(write.Tables, write.Context with { Time = new LogTime(work.Since) }, write.Entity, item);
+            }
+
             if (work.IsCancelled)
             {
                 item.Number = write.Tables.Tick(write.Context.Time);
