@@ -150,7 +150,7 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            int needed = outcome.Reply?.Caller is not null ? KeptStateVersion
+            int needed = NeedsKeptStateVersion(outcome) ? KeptStateVersion
                 : NeedsProcessVersion(outcome) ? ProcessVersion
                 : NeedsTombstoneVersion(outcome) ? TombstoneVersion
                 : NeedsEventsVersion(outcome) ? EventsVersion
@@ -158,7 +158,7 @@ internal static class EntityRequests
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
                 : 1;
-            version = Math.Max(version, NeedsKeptStateVersion(outcome) ? KeptStateVersion : needed);
+            version = Math.Max(version, needed);
         }
 
         return command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion : version;
@@ -197,7 +197,7 @@ internal static class EntityRequests
     }
 
     private static bool NeedsKeptStateVersion(Outcome outcome) =>
-        outcome is { Erases: true, Deleted: false } or { ChangedTogether.Count: > 0 } || RepeatedWork.IsIn(outcome);
+        outcome is { Erases: true, Deleted: false } or { ChangedTogether.Count: > 0 } or { Reply.Caller: not null } || RepeatedWork.IsIn(outcome);
 
     private static bool NeedsProcessVersion(Outcome outcome) =>
         outcome.Steering != Steering.None || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.Message is { StepTag: not 0 }));

@@ -20,8 +20,7 @@ internal static class TimerRows
 
     public static bool HasDead(EntityTables tables, ReadOnlySpan<byte> entity) => ReadAll(tables, entity).Exists(timer => timer.IsDead);
 
-    public static bool IsDead(EntityTables tables, ReadOnlySpan<byte> entity, string name) =>
-        tables.Find(KeyOf(entity, name), TimerRow.Parser) is { IsDead: true } timer && !TimerCancellations.IsVoid(tables, entity, timer);
+    public static bool IsDead(EntityTables tables, ReadOnlySpan<byte> entity, string name) => Find(tables, entity, name) is { IsDead: true };
 
     /// <summary>Sets a timer in place of any other of its name, or cancels that if it has no message.</summary>
     /// <param name="isFired">The caller queues the firing at once.</param>
