@@ -101,6 +101,11 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
                 "A read filter hides entities from this job, which has no request values. Query entities.WithoutReadFilters() in Receivers.");
         }
 
+        if (start is null && Context is { Source.Origin.HeadStartMs: > 0, Logger: { } logger } && batch.Ids.Count > 0)
+        {
+            JobLog.KeysMayDiffer(logger, Context.Type.Name, Id, batch.Ids.Count, batch.Ids[0], batch.Ids[^1]);
+        }
+
         // After a restore a receiver may fall into another batch, so its message derives from the start.
         ByteString cause = start is null ? ByteString.Empty : StoredCause.Read(start, Context.Type.KeyOf(Id));
         foreach (string id in batch.Ids)
