@@ -132,12 +132,12 @@ public sealed class SnapshotFencingTests(RemoteFixture fixture) : IClassFixture<
         (Entity stale, Entity current) = (await Entity.StartAsync(system, _id), await Entity.StartAsync(system, _id));
         await current.SaveAsync("while mixed");
         await AssertFencedAsync(stale);
-        Assert.DoesNotContain(2, await VersionsAsync());
+        Assert.DoesNotContain(await VersionsAsync(), version => version > 1);
 
         isUpgraded = true;
         await cluster.KillAsync(3);
         await cluster.StartAsync(3);
-        await HostCluster.UntilAsync(async () => await VersionsAsync() is [2, 2, 2]);
+        await HostCluster.UntilAsync(async () => await VersionsAsync() is [3, 3, 3]);
         await current.SaveAsync("upgraded");
         await AssertFencedAsync(stale);
         Assert.Equal("upgraded", (await Entity.StartAsync(system, _id)).Recovered.Snapshot?.Snapshot);
