@@ -25,6 +25,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
     public Func<string, TimeSpan>? TimeoutOf { get; init; }
 
     /// <summary>Gives <see cref="DestinationPolicy.ProxyRetries"/> of a destination.</summary>
+    [Experimental("APINTERNAL")]
     public Func<string, bool>? ProxyRetries { get; init; }
 
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)

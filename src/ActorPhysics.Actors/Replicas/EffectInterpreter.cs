@@ -1,5 +1,4 @@
 using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
@@ -13,7 +12,6 @@ using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Line.Records;
-using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Commands;

@@ -112,7 +112,7 @@ public sealed class DebuggerTests : IDisposable
 
     [Fact]
     public Task Admission_does_not_watch_a_request() =>
-        new AdmissionMiddleware(_ => Task.Run(() => Assert.Null(CallWatch.Current)), Instant, TimeProvider.System)
+        new AdmissionMiddleware(http => Task.Run(() => Assert.Null(CallWatch.Current), http.RequestAborted), Instant, TimeProvider.System)
             .InvokeAsync(new DefaultHttpContext());
 
     private sealed class SkippingClock : TimeProvider
