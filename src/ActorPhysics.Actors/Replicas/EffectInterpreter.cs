@@ -12,7 +12,6 @@ using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Line.Records;
-using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Journal;
