@@ -75,6 +75,8 @@ internal sealed class Errand : Process<ErrandState>
 
     private Step Drawn(Answer<DrawTicket, int> answer)
     {
+        // A nudge may have come after the answer, and would end the next round before it asks for a ticket.
+        State.IsNudged = false;
         State.Tickets.Add(answer.Reply);
         State.Endings.Add($"{answer.Request.Round} answered");
         return GoTo(Draw);
