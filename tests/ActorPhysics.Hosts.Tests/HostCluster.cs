@@ -214,7 +214,9 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     {
         int shards = (await EntitiesOf(1).Caller.MapAsync(TimeSpan.FromMinutes(2), CancellationToken.None)).Shards.Length;
         await UntilAsync(async () => (await StatusAsync(1)).Groups.Count(group =>
-            group.Name.StartsWith("entities", StringComparison.Ordinal) && group.MachineVersion == group.SupportedMachineVersion) == shards);
+            group.Name.StartsWith("entities", StringComparison.Ordinal)
+            && group.MachineVersion > 0
+            && group.MachineVersion == group.SupportedMachineVersion) == shards);
     }
 
     public async ValueTask DisposeAsync()

@@ -99,7 +99,9 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.NoSuchGroup)
         {
-            return null;
+            // A group whose replicas are all still recovering gives the same refusal.
+            bool isHosted = (await FindAllAsync(client, most, cancellation).ConfigureAwait(false)).Exists(each => each.Group == Group);
+            return isHosted ? throw new RequestRefusedException(ResponseOutcome.Unavailable, refusal.Message) : null;
         }
     }
 
