@@ -18,7 +18,10 @@ public sealed class EntityRunTests
             "TimerFired", "MessageHandled", "AnswerHandled", "TransactionCommitted", "WatchResumed", "Lookup", "ListAtOneMoment",
             "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
         };
-        for (ulong seed = 1; seed <= 60 && missing.Count > 0; seed++)
+
+        // Few runs last until a job starts. Seed 87 does, and has a condition that comes true just after an answer has arrived.
+        IEnumerable<ulong> seeds = Enumerable.Range(1, 60).Prepend(87).Select(seed => (ulong)seed);
+        foreach (ulong seed in seeds.TakeWhile(_ => missing.Count > 0))
         {
             SimulationResult result = SpaceRun.Execute(EntitySwarm.Draw(seed)).Outcome;
 
