@@ -66,6 +66,9 @@ internal static class EntityRequests
     /// <summary>From this version on, an erasure can keep an anonymous state. docs/formats.md lists all that it adds.</summary>
     public const int KeptStateVersion = 13;
 
+    /// <summary>From this version on, the attempts of a call can be logged. docs/formats.md lists all that it adds.</summary>
+    public const int LongCallsVersion = 14;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
