@@ -9,6 +9,12 @@ public sealed record DestinationPolicy
     /// <summary>The attempts of one group that may be under way at once, from 1 to 10,000.</summary>
     public int? MaxInFlight { get; init; }
 
+    /// <summary>
+    /// How many calls of entities may run at once for one tenant or other key, in the whole cluster; from 1 to 10,000. The others wait their turn.
+    /// See docs/entities-call-limits.md.
+    /// </summary>
+    public int? MaxRunningPerKey { get; init; }
+
     /// <summary>The attempts that may begin in a second in the whole cluster, from 0.001 to 1,000,000. Each node gets an equal share.</summary>
     public double? RatePerSecond { get; init; }
 
@@ -42,6 +48,7 @@ public sealed record DestinationPolicy
     internal string? FindMistake() => this switch
     {
         { MaxInFlight: < 1 or > 10_000 } => $"{nameof(MaxInFlight)} must be from 1 to 10,000",
+        { MaxRunningPerKey: < 1 or > 10_000 } => $"{nameof(MaxRunningPerKey)} must be from 1 to 10,000",
         { RatePerSecond: < 0.001 or > 1_000_000 or double.NaN } => $"{nameof(RatePerSecond)} must be from 0.001 to 1,000,000",
         { Timeout: { TotalMilliseconds: < 10 } or { TotalHours: > 1 } } => $"{nameof(Timeout)} must be from 10 ms to 1 h",
         { MinBackoff: { TotalMilliseconds: < 1 } or { TotalHours: > 1 } } => $"{nameof(MinBackoff)} must be from 1 ms to 1 h",

@@ -53,6 +53,11 @@ public sealed class EffectDeliverers
             throw new ArgumentException($"The policy of '{destination}' is wrong: {mistake}.", nameof(policy));
         }
 
+        if (policy.MaxRunningPerKey is not null && OwedQueues.IsOfEntities(destination))
+        {
+            throw new ArgumentException($"{nameof(policy.MaxRunningPerKey)} limits only calls, and '{destination}' has none.", nameof(policy));
+        }
+
         _policies[destination] = policy;
         return this;
     }

@@ -10,6 +10,11 @@ public sealed record CallOptions
     public DateTimeOffset? Deadline { get; init; }
 
     /// <summary>
+    /// The calls with one key share the destination's <c>MaxRunningPerKey</c>. It has up to 512 bytes. Null stands for the request's tenant.
+    /// </summary>
+    public string? LimitKey { get; init; }
+
+    /// <summary>
     /// By default a call waits until the entity's earlier calls to that destination have ended. An unordered one neither waits nor holds up others.
     /// </summary>
     public bool IsUnordered { get; init; }

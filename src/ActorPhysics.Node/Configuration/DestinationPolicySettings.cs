@@ -13,6 +13,10 @@ public sealed record DestinationPolicySettings
     [Within("1", "10000")]
     public int? MaxInFlight { get; init; }
 
+    /// <inheritdoc cref="DestinationPolicy.MaxRunningPerKey"/>
+    [Within("1", "10000")]
+    public int? MaxRunningPerKey { get; init; }
+
     /// <inheritdoc cref="DestinationPolicy.RatePerSecond"/>
     [Within("0.001", "1000000")]
     public double? RatePerSecond { get; init; }
@@ -43,6 +47,7 @@ public sealed record DestinationPolicySettings
     internal DestinationPolicy ToPolicy() => new()
     {
         MaxInFlight = MaxInFlight,
+        MaxRunningPerKey = MaxRunningPerKey,
         RatePerSecond = RatePerSecond,
         Timeout = Timeout,
         MinBackoff = MinBackoff,

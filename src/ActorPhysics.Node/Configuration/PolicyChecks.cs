@@ -1,5 +1,6 @@
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Hosting.Configuration;
 
@@ -15,6 +16,11 @@ internal static class PolicyChecks
             if (DestinationPolicy.MistakeInName(policies[i].Name) is { } mistake)
             {
                 findings.Conflict(mistake, $"{Key}[{i}].name");
+            }
+
+            if (policies[i].MaxRunningPerKey is not null && OwedQueues.IsOfEntities(policies[i].Name))
+            {
+                findings.Conflict("max-running-per-key limits only calls to other systems", $"{Key}[{i}].max-running-per-key");
             }
 
             if (policies[i].MinBackoff > policies[i].MaxBackoff)

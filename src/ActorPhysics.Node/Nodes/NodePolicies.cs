@@ -43,6 +43,7 @@ internal static partial class NodePolicies
     private static OutboxPolicy Over(this DestinationPolicy own, OutboxPolicy inherited) => inherited with
     {
         MostInFlight = own.MaxInFlight ?? inherited.MostInFlight,
+        MaxRunningPerKey = own.MaxRunningPerKey ?? inherited.MaxRunningPerKey,
         RatePerSecond = own.RatePerSecond ?? inherited.RatePerSecond,
         Timeout = own.Timeout ?? inherited.Timeout,
         MinBackoff = own.MinBackoff ?? (own.MaxBackoff < inherited.MinBackoff ? own.MaxBackoff.Value : inherited.MinBackoff),

@@ -23,6 +23,9 @@ public sealed record OutboxPolicy
     /// <summary>How many ends one order tells the group; it becomes one command.</summary>
     public int MostEnds { get; init; } = 1000;
 
+    /// <summary>The calls of entities that may run at once for one key, in the whole cluster; null for no limit.</summary>
+    internal int? MaxRunningPerKey { get; init; }
+
     /// <summary>How long an attempt may take.</summary>
     internal TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 
