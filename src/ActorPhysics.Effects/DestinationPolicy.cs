@@ -38,6 +38,12 @@ public sealed record DestinationPolicy
     /// </summary>
     public bool? ProxyRetries { get; init; }
 
+    /// <summary>
+    /// Whether the start of each attempt at an entity's call is logged, so that a new leader does not repeat it. By default it is if
+    /// <see cref="Timeout"/> is above 30 s. With a <see cref="MaxAttempts"/> of 1 it always is. See docs/entities-long-calls.md.
+    /// </summary>
+    public bool? LogsAttempts { get; init; }
+
     /// <summary>What is wrong with the name of a policy; null if nothing is.</summary>
     [Experimental("APINTERNAL")]
     public static string? MistakeInName(string destination) => destination.StartsWith('$') && !OwedQueues.IsOfEntities(destination)

@@ -60,6 +60,34 @@ public static class EntityRegistration
         return effects;
     }
 
+    /// <summary>Adds a function that knows its attempt, and hears when its call is cancelled. See docs/entities-long-calls.md.</summary>
+    /// <param name="call">A <see cref="RefusedException"/> is final. After any other exception it is called again.</param>
+    /// <exception cref="ArgumentException">The destination takes this type already, or is a deliverer for all types.</exception>
+    public static EffectDeliverers AddService<TRequest, TReply>(
+        this EffectDeliverers effects, string destination, Func<TRequest, CallAttempt, Task<TReply>> call)
+        where TRequest : IRequest<TReply>
+    {
+        ArgumentNullException.ThrowIfNull(effects);
+        ArgumentNullException.ThrowIfNull(call);
+        ServiceRoutes.Of(effects, destination).AddFunction(call);
+        return effects;
+    }
+
+    /// <summary>Adds a function that knows its attempt, for a request that wants no answer. A call that fails for good is a dead letter.</summary>
+    /// <exception cref="ArgumentException">The type wants an answer, or the destination takes a type of this name already.</exception>
+    public static EffectDeliverers AddService<TRequest>(this EffectDeliverers effects, string destination, Func<TRequest, CallAttempt, Task> call)
+    {
+        ArgumentNullException.ThrowIfNull(effects);
+        ArgumentNullException.ThrowIfNull(call);
+        RequireNoAnswer(typeof(TRequest));
+        ServiceRoutes.Of(effects, destination).AddFunction<TRequest, object?>(async (request, attempt) =>
+        {
+            await call(request, attempt).ConfigureAwait(false);
+            return null;
+        });
+        return effects;
+    }
+
     /// <summary>Adds a web service for one type of request. A destination can have an address or a function for each type.</summary>
     /// <param name="json">How the service spells requests and replies. By default names are in camel case, and enums go by name.</param>
     /// <param name="client">For credentials, certificates and proxies.</param>

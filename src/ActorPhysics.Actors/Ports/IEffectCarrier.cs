@@ -28,6 +28,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>What an entity has asked for; null for the effect of a state machine.</summary>
     internal TypedRequest? Request { get; init; }
 
+    /// <summary>Null for the effect of a state machine.</summary>
+    internal IRunningCall? Call { get; init; }
+
     /// <summary>Shared by this process's attempts at a call whose entity waits for the answer; null for any other effect.</summary>
     internal AttemptHistory? History { get; init; }
 
@@ -62,6 +65,16 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
 /// <param name="Type">Null unless the entity handles its answer in this build.</param>
 /// <param name="Stored">All of its data, also what other systems do not see.</param>
 internal sealed record TypedRequest(string Name, Type? Type, ReadOnlyMemory<byte> Stored);
+
+/// <summary>An attempt at an entity's call, as its carrier sees it. Thread-safe.</summary>
+internal interface IRunningCall
+{
+    /// <summary>Fires when any deliverer should stop, because its node stops or is cut off.</summary>
+    CancellationToken Aborted { get; }
+
+    /// <summary>Whether the deliverer was told that the entity has cancelled the call.</summary>
+    bool WasInterrupted { get; }
+}
 
 /// <summary>Brings effects to the outside world. Used on the loop only.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -34,6 +34,15 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     public void AddFunction<TRequest, TReply>(Func<TRequest, string, CancellationToken, Task<TReply>> function) =>
         Add(typeof(TRequest), (delivery, cancellation) => CallAsync(function, delivery, cancellation));
 
+    /// <summary>Only such a function hears of a cancellation. The other kind is promised that its attempt is awaited.</summary>
+    public void AddFunction<TRequest, TReply>(Func<TRequest, CallAttempt, Task<TReply>> function) => Add(typeof(TRequest), async (delivery, limit) =>
+    {
+        CancellationToken cancelled = (delivery.Call as RunningCall)?.ListenForCancellation() ?? CancellationToken.None;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit, cancelled);
+        var attempt = new CallAttempt(delivery, either.Token);
+        return await CallAsync<TRequest, TReply>((request, _, _) => function(request, attempt), delivery, either.Token).ConfigureAwait(false);
+    });
+
     public void AddWebService<TRequest, TReply>(HttpService<TRequest> service)
     {
         var route = new HttpServiceRoute<TRequest, TReply>(service);
@@ -75,6 +84,10 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
         catch (RefusedException thrown)
         {
             refusal = thrown;
+        }
+        catch (RetryLaterException later)
+        {
+            return DeliveryResult.Thrown(later) with { Reason = later.Message, RetryAfter = later.Pause };
         }
         finally
         {

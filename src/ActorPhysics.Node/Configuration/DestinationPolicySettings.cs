@@ -44,6 +44,9 @@ public sealed record DestinationPolicySettings
     /// <inheritdoc cref="DestinationPolicy.ProxyRetries"/>
     public bool? ProxyRetries { get; init; }
 
+    /// <inheritdoc cref="DestinationPolicy.LogsAttempts"/>
+    public bool? LogsAttempts { get; init; }
+
     internal DestinationPolicy ToPolicy() => new()
     {
         MaxInFlight = MaxInFlight,
@@ -55,5 +58,6 @@ public sealed record DestinationPolicySettings
         MaxAttempts = MaxAttempts,
         MaxBacklog = MaxBacklog,
         ProxyRetries = ProxyRetries,
+        LogsAttempts = LogsAttempts,
     };
 }

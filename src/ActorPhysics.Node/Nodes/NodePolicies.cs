@@ -51,5 +51,6 @@ internal static partial class NodePolicies
         MostAttempts = (uint?)own.MaxAttempts ?? inherited.MostAttempts,
         MostBacklog = own.MaxBacklog ?? inherited.MostBacklog,
         ProxyRetries = own.ProxyRetries ?? inherited.ProxyRetries,
+        WantsLoggedAttempts = own.LogsAttempts ?? inherited.WantsLoggedAttempts,
     };
 }

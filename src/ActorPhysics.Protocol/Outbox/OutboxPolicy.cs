@@ -6,6 +6,8 @@ namespace ActorPhysics.Protocol.Outbox;
 /// <summary>How the effects of a group are delivered.</summary>
 public sealed record OutboxPolicy
 {
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+
     /// <summary>Deliveries to one destination under way at once.</summary>
     public int MostInFlight { get; init; } = 64;
 
@@ -27,7 +29,7 @@ public sealed record OutboxPolicy
     internal int? MaxRunningPerKey { get; init; }
 
     /// <summary>How long an attempt may take.</summary>
-    internal TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
+    internal TimeSpan Timeout { get; init; } = DefaultTimeout;
 
     /// <summary>Attempts that may begin in a second, in the whole cluster; null for no limit.</summary>
     internal double? RatePerSecond { get; init; }
@@ -37,6 +39,12 @@ public sealed record OutboxPolicy
 
     /// <summary>Whether a proxy on the way may send a request more than once.</summary>
     internal bool ProxyRetries { get; init; }
+
+    /// <summary>Null leaves it to the time-out.</summary>
+    internal bool? WantsLoggedAttempts { get; init; }
+
+    /// <summary>Whether the attempts at an entity's call are logged before they begin.</summary>
+    internal bool LogsAttempts => MostAttempts == 1 || (WantsLoggedAttempts ?? Timeout > DefaultTimeout);
 
     /// <summary>The pause after so many failed attempts. Half of it is chance, so that what failed together does not come back together.</summary>
     /// <param name="retryAfter">What the receiver has asked for.</param>
