@@ -5,6 +5,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Serialization;
@@ -32,6 +33,7 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
     private readonly Dictionary<(GroupId, string Type, ByteString Stamp), (MonotonicTime Until, long States)> _paused = [];
     private readonly Dictionary<EntityType, string> _awaitedNodes = [];
     private readonly Queue<SweepPass> _passes = [];
+    private readonly List<(EntityType Type, OrderedIndex Index)> _unchecked = [];
     private Evidence? _evidence;
 
     public NodeCore Node => node;
@@ -61,6 +63,12 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
             {
                 Plan(leader.Group, type);
             }
+        }
+
+        if (_passes.Count == 0)
+        {
+            _unchecked.ForEach(each => new DuplicateCheck(this, each.Type, each.Index).Start());
+            _unchecked.Clear();
         }
 
         RunNext();
@@ -128,6 +136,19 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
             foreach (StampRow outdated in type.Schema.OutdatedIn(stored).Where(row => !IsPaused(group, type, row)))
             {
                 _passes.Enqueue(new SweepPass(this, group, type, outdated.Stamp, outdated.States));
+                NoteUniqueIndexes(group, type, outdated);
+            }
+        }
+    }
+
+    private void NoteUniqueIndexes(GroupId group, EntityType type, StampRow outdated)
+    {
+        bool wasUnreadable = _paused.ContainsKey((group, type.Name, outdated.Stamp));
+        foreach (OrderedIndex index in type.OrderedIndexes.Where(each => each.IsUnique && !each.Trusts(outdated)))
+        {
+            if (!wasUnreadable && !_unchecked.Contains((type, index)))
+            {
+                _unchecked.Add((type, index));
             }
         }
     }

@@ -26,6 +26,8 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
 
     public bool IsEmpty => !Contains(Range, Range.From) && (UnkeyedRange is null || !Contains(UnkeyedRange, UnkeyedRange.From));
 
+    public static QueryPlan OfAll(OrderedIndex index) => new(index, RangeOf(prefix: [], member: null, bounds: [], isDescending: false));
+
     /// <summary>All states that have the same values as this one in all members.</summary>
     public static QueryPlan OfValuesIn(OrderedIndex index, ByteString state)
     {

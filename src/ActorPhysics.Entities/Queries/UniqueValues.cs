@@ -135,7 +135,7 @@ internal static class UniqueValues
     }
 
     /// <summary>The sort key, with the JSON of any string that has no key of its own. Null if the state is exempt.</summary>
-    private static byte[]? ValueIn(string index, ByteString state)
+    public static byte[]? ValueIn(string index, ByteString state)
     {
         byte[] value = [];
         foreach ((SortKind kind, string member) in SortKeys.MembersOf(index))
