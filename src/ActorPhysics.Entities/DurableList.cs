@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using ActorPhysics.Entities.Collections;
 using Google.Protobuf;
 
@@ -30,7 +29,7 @@ public sealed class DurableList<TItem> : IDurableCollection
     public void Add(TItem item)
     {
         ArgumentNullException.ThrowIfNull(item);
-        Items.Append(KeyOf(Count), item);
+        Items.Append(ItemKeys.Of(Count), item);
     }
 
     /// <summary>Replaces an item.</summary>
@@ -52,23 +51,15 @@ public sealed class DurableList<TItem> : IDurableCollection
     /// <summary>Yields the items from an index on, and loads them a page at a time.</summary>
     public async IAsyncEnumerable<TItem> ReadAsync(long from = 0)
     {
-        await foreach ((_, object item) in Items.ReadAsync(KeyOf(from)).ConfigureAwait(true))
+        await foreach ((_, object item) in Items.ReadAsync(ItemKeys.Of(from)).ConfigureAwait(true))
         {
             yield return (TItem)item;
         }
     }
 
-    private static ByteString KeyOf(long index)
-    {
-        ArgumentOutOfRangeException.ThrowIfNegative(index);
-        Span<byte> key = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64BigEndian(key, index);
-        return ByteString.CopyFrom(key);
-    }
-
     private ByteString KeyOfItem(long index)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(index, Count);
-        return KeyOf(index);
+        return ItemKeys.Of(index);
     }
 }

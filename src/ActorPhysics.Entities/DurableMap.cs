@@ -1,5 +1,4 @@
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Entities.Types;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities;
@@ -28,19 +27,20 @@ public sealed class DurableMap<TValue> : IDurableCollection
     public void Set(string key, TValue value)
     {
         ArgumentNullException.ThrowIfNull(value);
-        Items.Set(KeyOf(key), value);
+        Items.Set(ItemKeys.Of(key), value);
     }
 
     /// <summary>Does nothing if the key is absent.</summary>
-    public void Remove(string key) => Items.Set(KeyOf(key), value: null);
+    public void Remove(string key) => Items.Set(ItemKeys.Of(key), value: null);
 
     /// <summary>Removes all values, at the same cost for any number.</summary>
     public void Clear() => _owner.Open(this).Clear();
 
     /// <summary>Returns the default value of the type if the key is absent.</summary>
-    public async ValueTask<TValue?> GetAsync(string key) => await Items.FindAsync(KeyOf(key)).ConfigureAwait(true) is TValue value ? value : default;
+    public async ValueTask<TValue?> GetAsync(string key) =>
+        await Items.FindAsync(ItemKeys.Of(key)).ConfigureAwait(true) is TValue value ? value : default;
 
-    public async ValueTask<bool> ContainsKeyAsync(string key) => await Items.FindAsync(KeyOf(key)).ConfigureAwait(true) is not null;
+    public async ValueTask<bool> ContainsKeyAsync(string key) => await Items.FindAsync(ItemKeys.Of(key)).ConfigureAwait(true) is not null;
 
     /// <summary>It reads only the keys that were just set or removed without a read.</summary>
     public ValueTask<long> CountAsync() => Items.CountAsync();
@@ -49,12 +49,10 @@ public sealed class DurableMap<TValue> : IDurableCollection
     /// <param name="after">The last key that is left out; null to begin with the first.</param>
     public async IAsyncEnumerable<KeyValuePair<string, TValue>> ReadAsync(string? after = null)
     {
-        ByteString from = string.IsNullOrEmpty(after) ? ByteString.Empty : ByteString.CopyFrom([.. KeyOf(after).Span, 0]);
+        ByteString from = ItemKeys.After(after);
         await foreach ((ByteString key, object value) in Items.ReadAsync(from).ConfigureAwait(true))
         {
             yield return KeyValuePair.Create(key.ToStringUtf8(), (TValue)value);
         }
     }
-
-    private static ByteString KeyOf(string key) => ByteString.CopyFromUtf8(Names.Require(key, "map's key"));
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -49,6 +50,25 @@ public sealed class EntityRef
     public Task<RefusedException?> AskOrRefusalAsync(object request, string? idempotencyKey = null, CancellationToken cancellation = default) =>
         Track(RefusalOfAsync(SendAsync<object?>(request, idempotencyKey, cancellation)));
 
+    /// <summary>
+    /// Yields the items of a <see cref="DurableList{TItem}"/> from an index on, up to the length that it had when the reading began. It runs no
+    /// handler, and loads a page at a time. Each page is a linearizable read. See docs/entities-collections.md.
+    /// </summary>
+    /// <exception cref="ArgumentException">The entity's class declares no such collection.</exception>
+    /// <exception cref="RefusedException">A read filter hides the entity.</exception>
+    /// <exception cref="InvalidOperationException">The collection was emptied, replaced or deleted between two pages.</exception>
+    public IAsyncEnumerable<TItem> ReadListAsync<TItem>(string name, long from = 0, CancellationToken cancellation = default)
+        where TItem : notnull =>
+        ReaderOf(name, isList: true, typeof(TItem)).ReadAsync(ItemKeys.Of(from), static (_, item) => (TItem)item, cancellation);
+
+    /// <summary>As <see cref="ReadListAsync"/>, for a <see cref="DurableMap{TValue}"/>, in the order of its keys' UTF-8 bytes.</summary>
+    /// <param name="after">The last key that is left out; null to begin with the first.</param>
+    public IAsyncEnumerable<KeyValuePair<string, TValue>> ReadMapAsync<TValue>(
+        string name, string? after = null, CancellationToken cancellation = default)
+        where TValue : notnull =>
+        ReaderOf(name, isList: false, typeof(TValue))
+            .ReadAsync(ItemKeys.After(after), static (key, value) => KeyValuePair.Create(key.ToStringUtf8(), (TValue)value), cancellation);
+
     public override string ToString() => _key.ToStringUtf8();
 
     [Experimental("APINTERNAL")]
@@ -68,6 +88,10 @@ public sealed class EntityRef
             return (default, refusal);
         }
     }
+
+    private CollectionReader ReaderOf(string name, bool isList, Type item) => _transaction is null
+        ? new CollectionReader(_entities, _type, _key, CollectionReader.Describe(_type, name, isList, item))
+        : throw new InvalidOperationException("Such a read would be no part of the transaction. Ask a handler that reads the items.");
 
     private Task<T> Track<T>(Task<T> call) => _transaction is null ? call : _transaction.Calls.Track(call);
 

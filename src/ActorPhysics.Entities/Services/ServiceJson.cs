@@ -22,7 +22,12 @@ internal sealed class ServiceJson(JsonSerializerOptions options)
         TypeInfoResolver = (options.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(AddHiddenSetters),
     };
 
-    public static ServiceJson Default { get; } = new(new(JsonSerializerOptions.Web) { IncludeFields = true, Converters = { new EnumsByName() } });
+    public static ServiceJson Default { get; } = new(new(JsonSerializerOptions.Web)
+    {
+        IncludeFields = true,
+        Converters = { new LibraryConverters(), new EnumsByName() },
+        TypeInfoResolver = LibraryConverters.NewResolver(),
+    });
 
     public JsonSerializerOptions Options { get; } = Completed(options);
 

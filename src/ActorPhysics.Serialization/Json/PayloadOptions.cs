@@ -26,8 +26,8 @@ public static class PayloadOptions
 
     /// <summary>The same two, with enums by name. They allow hashed collections: one process writes an entity's bytes for all replicas.</summary>
     public static (JsonSerializerOptions Strict, JsonSerializerOptions Lenient) ForEntities { get; } = (
-        Seal(new JsonSerializerOptions(JsonSerializerOptions.Strict) { Converters = { new EnumsByName() } }, StrictDepth),
-        Seal(new JsonSerializerOptions { Converters = { new EnumsByName() } }, LenientDepth));
+        OfEntities(JsonSerializerOptions.Strict, StrictDepth),
+        OfEntities(new JsonSerializerOptions(), LenientDepth));
 
     internal static bool AllowsHashOrder(JsonSerializerOptions options) => options == ForEntities.Strict || options == ForEntities.Lenient;
 
@@ -48,6 +48,11 @@ public static class PayloadOptions
         }
 
         JsonTypeInfo info = ContractOf(type, path, options);
+        if (AllowsHashOrder(options))
+        {
+            LibraryConverters.RequireDeclaredInTime(info);
+        }
+
         foreach (JsonPropertyInfo property in info.Properties.Where(property => property.Get is not null || property.Set is not null))
         {
             Walk(property.PropertyType, $"{path}.{property.Name}", options, seen);
@@ -94,11 +99,14 @@ public static class PayloadOptions
         return false;
     }
 
-    private static JsonSerializerOptions Seal(JsonSerializerOptions options, int maxDepth)
+    private static JsonSerializerOptions OfEntities(JsonSerializerOptions basis, int maxDepth) =>
+        Seal(new(basis) { Converters = { new LibraryConverters(), new EnumsByName() } }, maxDepth, LibraryConverters.NewResolver());
+
+    private static JsonSerializerOptions Seal(JsonSerializerOptions options, int maxDepth, IJsonTypeInfoResolver? resolver = null)
     {
         options.MaxDepth = maxDepth;
         options.PropertyNamingPolicy = JsonNamingPolicy.CamelCase;
-        options.TypeInfoResolver = new DefaultJsonTypeInfoResolver();
+        options.TypeInfoResolver = resolver ?? new DefaultJsonTypeInfoResolver();
         options.MakeReadOnly();
         return options;
     }

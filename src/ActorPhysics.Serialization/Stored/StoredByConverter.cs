@@ -158,6 +158,11 @@ internal sealed class StoredByConverter : StoredType
     /// <summary>Whether the converter hands the serializer something that plain JSON does not restore, such as a stack or a map by objects.</summary>
     private bool NeedsExtension(object value)
     {
+        if (LibraryConverters.Convert(_info))
+        {
+            return false;
+        }
+
         // Plain JSON misreads only arrays in silence, so most values need no reading back here.
         bool hasArray = true;
         _ = RoundTrip.Attempt(() => hasArray = BytesOf(value, _info).Contains((byte)'['));

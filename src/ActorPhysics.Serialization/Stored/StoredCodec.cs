@@ -30,10 +30,12 @@ public abstract class StoredCodec
     public const int MaxValueBytes = 256 * 1024;
 
     private readonly Lazy<StateGraph?> _graph;
+    private readonly Lazy<string?> _memberProblem;
 
     protected StoredCodec(Type type, JsonRole role)
     {
         _graph = new(() => StateGraph.For(this));
+        _memberProblem = new(FindMemberProblem, LazyThreadSafetyMode.PublicationOnly);
         Type = type;
         Role = role;
         Types = role == JsonRole.Request ? StoredTypes.Strict : StoredTypes.Lenient;
@@ -56,7 +58,7 @@ public abstract class StoredCodec
 
     /// <summary>The member that cannot round-trip, with the remedy; null if there is none.</summary>
     /// <exception cref="NotSupportedException">A migration step is declared wrongly.</exception>
-    public string? Problem => Types.Contract.ProblemOf(Type) ?? Types.Contract.UntypedMemberOf(Type) ?? Layout.Reach
+    public string? Problem => _memberProblem.Value ?? Layout.Reach
         .Where(each => MigrationSteps.Of(each.Shape.Type).Latest > 0 && Types.Of(each.Shape.Type) is not StoredObject)
         .Select(each => $"{each.Name} is not stored member by member, so its migration steps would never run. Put them on the type that holds it.")
         .FirstOrDefault();
@@ -139,6 +141,15 @@ public abstract class StoredCodec
                 $"It has '{lost.Path}', which this build does not read, and lacks '{absent}'. Put [FormerName(\"{lost.Name}\")] on the member "
                 + $"if it was renamed, or [RemovedMember(\"{lost.Name}\")] on {lost.Owner} to drop it.");
         }
+    }
+
+    private string? FindMemberProblem()
+    {
+        return ProblemOf(Type) is { } problem
+            ? $"{problem} {LibraryOptions.RemedyFor(Layout.Reach.Select(each => each.Shape.Type).Where(each => ProblemOf(each) is not null))}"
+            : null;
+
+        string? ProblemOf(Type type) => Types.Contract.ProblemOf(type) ?? Types.Contract.UntypedMemberOf(type);
     }
 
     /// <summary>An older build then takes a request whose new members are not set.</summary>

@@ -1,0 +1,74 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Serialization;
+
+/// <summary>Finds the options that the loaded assemblies name with <see cref="StoredWithOptionsAttribute"/>. Thread-safe.</summary>
+internal static class LibraryOptions
+{
+    private const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+
+    private static readonly ConditionalWeakTable<Assembly, StoredWithOptionsAttribute[]> Declared = [];
+
+    public static bool AreDeclaredFor(Type type) => DeclarationsOf(type).Any();
+
+    /// <exception cref="NotSupportedException">The declaration is wrong, or there are two that differ.</exception>
+    public static JsonTypeInfo ContractOf(Type type)
+    {
+        StoredWithOptionsAttribute[] all = [.. DeclarationsOf(type).DistinctBy(each => (each.Holder, each.Member))];
+        string subject = $"[StoredWithOptions] gives {TypeShape.NameOf(type)} {string.Join(" and ", all.Select(NameOf))}";
+        if (all is not [var only])
+        {
+            throw new NotSupportedException($"{subject}. Keep one of them.");
+        }
+
+        if (type == typeof(object) || (ScalarConverters.IsSimple(type) && !type.IsEnum))
+        {
+            throw new NotSupportedException($"{subject}, but its stored form is fixed. List only the library's own types.");
+        }
+
+        object? value = only.Holder.GetProperty(only.Member, Static)?.GetValue(null) ?? only.Holder.GetField(only.Member, Static)?.GetValue(null);
+        if (value is not JsonSerializerOptions given)
+        {
+            throw new NotSupportedException($"{subject}, which is no static property or field that holds JsonSerializerOptions.");
+        }
+
+        var options = new JsonSerializerOptions(given);
+        options.MakeReadOnly(populateMissingResolver: true);
+        return options.GetTypeInfo(type);
+    }
+
+    /// <summary>What to write if one of these types, which cannot be stored member by member, is a library's.</summary>
+    /// <param name="refused">The outermost first.</param>
+    public static string RemedyFor(IEnumerable<Type> refused)
+    {
+        Type? type = refused.FirstOrDefault(each => !each.IsArray && !TypeShape.IsBaseLibrary(each) && !RefersTo(each.Assembly, "ActorPhysics."));
+        PropertyInfo? offered = null;
+        _ = RoundTrip.Attempt(() => offered = type?.Assembly.GetExportedTypes()
+            .SelectMany(each => each.GetProperties(BindingFlags.Static | BindingFlags.Public))
+            .FirstOrDefault(each => each.PropertyType == typeof(JsonSerializerOptions)));
+        string holder = offered?.DeclaringType!.Name ?? "LibraryJson";
+        return "To store a library's type through its own JSON options, write "
+            + $"[assembly: StoredWithOptions(typeof({holder}), nameof({holder}.{offered?.Name ?? "Options"}), "
+            + $"typeof({(type is null ? "LibraryType" : TypeShape.NameOf(type))}))].";
+    }
+
+    private static string NameOf(StoredWithOptionsAttribute declaration) => $"{declaration.Holder.Name}.{declaration.Member}";
+
+    private static IEnumerable<StoredWithOptionsAttribute> DeclarationsOf(Type type) => AppDomain.CurrentDomain.GetAssemblies()
+        .SelectMany(assembly => Declared.GetValue(assembly, ReadDeclarations))
+        .Where(declaration => declaration.Types.Any(listed => Covers(listed, type)));
+
+    private static bool Covers(Type listed, Type type) => type.IsAssignableTo(listed)
+        || TypeShape.Lineage(type).Any(each => each.IsGenericType && each.GetGenericTypeDefinition() == listed);
+
+    /// <summary>Reading attributes loads their assemblies, which a stranger may lack.</summary>
+    private static StoredWithOptionsAttribute[] ReadDeclarations(Assembly assembly) =>
+        RefersTo(assembly, "ActorPhysics.Contracts") ? [.. assembly.GetCustomAttributes<StoredWithOptionsAttribute>()] : [];
+
+    private static bool RefersTo(Assembly assembly, string prefix) =>
+        !assembly.IsDynamic && Array.Exists(assembly.GetReferencedAssemblies(), each => each.FullName.StartsWith(prefix, StringComparison.Ordinal));
+}
