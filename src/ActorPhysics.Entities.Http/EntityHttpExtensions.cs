@@ -63,6 +63,15 @@ public static partial class EntityHttpExtensions
     public static IResult WatchAllAsEvents<TState>(this EntityStates<TState> states, string prefix = "", Func<TState, object>? view = null)
         where TState : class => new WatchResult<TState>(states, (each, after, cancellation) => each.WatchAllAsync(prefix, after, cancellation), view);
 
+    /// <summary>Serves <see cref="EntityRef.FollowProgressAsync"/> as server-sent events, resumed by <c>Last-Event-ID</c>.</summary>
+    /// <param name="destination">Only the calls to this destination.</param>
+    /// <param name="name">Only the calls with this <see cref="CallOptions.Name"/>.</param>
+    public static IResult ProgressAsEvents(this EntityRef entity, string? destination = null, string? name = null)
+    {
+        ArgumentNullException.ThrowIfNull(entity);
+        return new ProgressResult(entity.NewProgressReader(destination, name));
+    }
+
     /// <summary>
     /// Turns each <see cref="RequestException"/> into problem details (RFC 9457). What is not the caller's fault is logged, and not shown.
     /// It also refuses the requests that an overloaded route cannot begin within <see cref="EntityHttpOptions.WaitBudget"/>.

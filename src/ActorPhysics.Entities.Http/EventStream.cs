@@ -1,14 +1,68 @@
+using ActorPhysics.Entities;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace ActorPhysics.Http;
 
 /// <summary>Writes server-sent events so that they pass proxies. ASP.NET Core's own writer has no comments, which a quiet stream needs.</summary>
-internal sealed class EventStream(HttpContext http, EntityHttpOptions options)
+internal sealed class EventStream(HttpContext http) : IDisposable
 {
     private const int ReconnectMs = 1000;
 
-    public Task BeginAsync(string name, string? id)
+    private readonly EntityHttpOptions _options = http.RequestServices.GetService<IOptions<EntityHttpOptions>>()?.Value ?? new EntityHttpOptions();
+
+    // An open response would hold up the shutdown.
+    private readonly CancellationTokenSource _ending = CancellationTokenSource.CreateLinkedTokenSource(
+        http.RequestAborted, http.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
+
+    public CancellationToken Ending => _ending.Token;
+
+    public string? LastEventId => http.Request.Headers["Last-Event-ID"];
+
+    /// <summary>Begins the response, and writes items until the client leaves or loses its access, or the node stops.</summary>
+    /// <param name="beforeComment">May write events when the stream has been quiet for a while.</param>
+    public async Task CopyAsync<T>(string firstEvent, IAsyncEnumerable<T> source, Func<T, Task> write, Func<Task>? beforeComment = null)
+    {
+        IAsyncEnumerator<T> items = source.GetAsyncEnumerator(Ending);
+        Task<bool> next = Task.FromResult(false);
+        try
+        {
+            // The first event also sends the headers: a browser gives up for good on any other status.
+            await BeginAsync(firstEvent, LastEventId).ConfigureAwait(false);
+            while (await KeepAliveUntilAsync(next = items.MoveNextAsync().AsTask(), beforeComment).ConfigureAwait(false))
+            {
+                await write(items.Current).ConfigureAwait(false);
+            }
+        }
+        catch (EntityException fault) when (fault.Failure == EntityFailure.Cliff)
+        {
+            await WriteAsync("cliff", "{}", id: "").ConfigureAwait(false);
+        }
+        catch (Exception end) when (end is OperationCanceledException or ObjectDisposedException or RefusedException)
+        {
+            // The client has left or lost its access, or the node stops.
+        }
+        finally
+        {
+            // An enumerator cannot be disposed of while it is moving.
+            await _ending.CancelAsync().ConfigureAwait(false);
+            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await items.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <param name="name">Null for an ordinary message.</param>
+    public Task WriteAsync(string? name, string data, string? id) => SendAsync($"{Format(name, data, id)}\n");
+
+    /// <summary>A browser keeps the id, and raises no event.</summary>
+    public Task RenewIdAsync(string id) => SendAsync($"id: {id}\n\n");
+
+    public void Dispose() => _ending.Dispose();
+
+    private Task BeginAsync(string name, string? id)
     {
         HttpResponse response = http.Response;
         response.ContentType = "text/event-stream";
@@ -22,22 +76,18 @@ internal sealed class EventStream(HttpContext http, EntityHttpOptions options)
         return SendAsync($"{Format(name, "{}", id)}retry: {ReconnectMs}\n\n");
     }
 
-    /// <param name="name">Null for an ordinary message.</param>
-    public Task WriteAsync(string? name, string data, string? id) => SendAsync($"{Format(name, data, id)}\n");
-
     /// <summary>Sends a comment whenever the stream has been quiet for a while.</summary>
-    /// <param name="beforeComment">May write events.</param>
-    public async Task<T> KeepAliveUntilAsync<T>(Task<T> next, Func<Task> beforeComment)
+    private async Task<T> KeepAliveUntilAsync<T>(Task<T> next, Func<Task>? beforeComment)
     {
         while (true)
         {
-            await ((Task)next).WaitAsync(options.KeepAliveInterval, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)next).WaitAsync(_options.KeepAliveInterval, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (next.IsCompleted)
             {
                 return await next.ConfigureAwait(false);
             }
 
-            await beforeComment().ConfigureAwait(false);
+            await (beforeComment?.Invoke() ?? Task.CompletedTask).ConfigureAwait(false);
             await SendAsync(":\n\n").ConfigureAwait(false);
         }
     }
@@ -49,7 +99,7 @@ internal sealed class EventStream(HttpContext http, EntityHttpOptions options)
 
     private async Task SendAsync(string text)
     {
-        await http.Response.WriteAsync(text, http.RequestAborted).ConfigureAwait(false);
-        await http.Response.Body.FlushAsync(http.RequestAborted).ConfigureAwait(false);
+        await http.Response.WriteAsync(text, Ending).ConfigureAwait(false);
+        await http.Response.Body.FlushAsync(Ending).ConfigureAwait(false);
     }
 }

@@ -5,7 +5,6 @@ using ActorPhysics.Entities;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -38,44 +37,21 @@ internal sealed partial class WatchResult<TState>(
 
     private async Task StreamAsync(HttpContext httpContext)
     {
-        // An open response would hold up the shutdown.
         IServiceProvider services = httpContext.RequestServices;
-        CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(httpContext.RequestAborted, stopping);
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("ActorPhysics.Http");
         ConcurrentQueue<UnreadableEntity> unreadable = [];
         EntityStates<TState> readable = states.SkipsUnreadable ? states : states.SkipUnreadable(unreadable.Enqueue);
 
-        string? after = httpContext.Request.Headers["Last-Event-ID"];
-        IAsyncEnumerator<EntityChange<TState>> changes = watch(readable, after, ending.Token).GetAsyncEnumerator(ending.Token);
-        var output = new EventStream(httpContext, services.GetService<IOptions<EntityHttpOptions>>()?.Value ?? new EntityHttpOptions());
         JsonSerializerOptions json = services.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions;
-        Task<bool> next = Task.FromResult(false);
-        try
+        using var output = new EventStream(httpContext);
+        string first = string.IsNullOrEmpty(output.LastEventId) ? "reset" : "resumed";
+        await output.CopyAsync(first, watch(readable, output.LastEventId, output.Ending), WriteAsync, ReportUnreadableAsync).ConfigureAwait(false);
+
+        async Task WriteAsync(EntityChange<TState> change)
         {
-            // The first event also sends the headers: a browser gives up for good on any other status.
-            await output.BeginAsync(string.IsNullOrEmpty(after) ? "reset" : "resumed", after).ConfigureAwait(false);
-            while (await output.KeepAliveUntilAsync(next = changes.MoveNextAsync().AsTask(), ReportUnreadableAsync).ConfigureAwait(false))
-            {
-                await ReportUnreadableAsync().ConfigureAwait(false);
-                (string? name, string data) = Describe(changes.Current, json, logger);
-                await output.WriteAsync(name, data, changes.Current.Token).ConfigureAwait(false);
-            }
-        }
-        catch (EntityException fault) when (fault.Failure == EntityFailure.Cliff)
-        {
-            await output.WriteAsync("cliff", "{}", id: "").ConfigureAwait(false);
-        }
-        catch (Exception end) when (end is OperationCanceledException or ObjectDisposedException or RefusedException)
-        {
-            // The client has left or lost its access, or the node stops.
-        }
-        finally
-        {
-            // An enumerator cannot be disposed of while it is moving.
-            await ending.CancelAsync().ConfigureAwait(false);
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await changes.DisposeAsync().ConfigureAwait(false);
+            await ReportUnreadableAsync().ConfigureAwait(false);
+            (string? name, string data) = Describe(change, json, logger);
+            await output.WriteAsync(name, data, change.Token).ConfigureAwait(false);
         }
 
         async Task ReportUnreadableAsync()

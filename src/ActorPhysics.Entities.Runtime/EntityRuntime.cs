@@ -11,6 +11,7 @@ using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
@@ -82,13 +83,15 @@ internal sealed class EntityRuntime : IEntityRuntime
     public StateCache States { get; }
     public HandlerServices Services { get; }
     public ReplySender Replies { get; }
+    public PieceBuffers ProgressBuffers { get; } = new();
     public HandlerLog Log { get; }
     public Action<Action> RunHandlers { get; }
 
     /// <summary>The node loop.</summary>
     public IEventLoop Loop => _node.Loop;
 
-    public RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token) => ShardOf(group).Accept(request, token);
+    public RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token) =>
+        request.Kind == RequestKind.Entity ? ShardOf(group).Accept(request, token) : ShardOf(group).Progress.Accept(request, token);
 
     public void OnReplicaMoved(ReplicaActor replica)
     {

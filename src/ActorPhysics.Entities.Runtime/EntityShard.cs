@@ -25,6 +25,8 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
 
     public EntityRuntime Runtime => runtime;
 
+    public ShardProgress Progress => field ??= new ShardProgress(this, group);
+
     public IEventLoop Loop => group.Loop;
 
     /// <summary>The replica, or null unless it believes that it leads.</summary>

@@ -67,7 +67,7 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
         }
     }
 
-    private void SendFromAnyLoop(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline) =>
+    public void SendFromAnyLoop(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline) =>
         GroupLoop.TellNode((Sender: this, token, reply, deadline), static each => each.Sender.Send(each.token, each.reply, each.deadline));
 
     private void Send(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline)

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -62,6 +63,20 @@ public sealed class CallAttempt
 
     /// <summary>Null in a unit test, and for the effect of a state machine.</summary>
     internal RunningCall? Running { get; }
+
+    /// <summary>Null if nobody can read what the attempt reports.</summary>
+    internal ProgressReporter? Progress { get; init; }
+
+    /// <summary>
+    /// Shows a piece of up to 64 KiB of JSON to those who follow the entity's progress. It never waits, and stores nothing. A piece that comes after
+    /// the function's end is dropped. See docs/entities-progress.md.
+    /// </summary>
+    /// <exception cref="EntityException">The piece is too large, or cannot be JSON.</exception>
+    public void Report<T>(T piece)
+    {
+        byte[] line = PieceJson.ToLine(piece);
+        Progress?.Add(line);
+    }
 
     /// <summary>Returns what this attempt or an earlier one has saved last, or <c>default</c> if none has.</summary>
     /// <exception cref="EntityException">The checkpoint cannot be read as this type.</exception>

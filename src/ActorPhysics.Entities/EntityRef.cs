@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -69,11 +70,28 @@ public sealed class EntityRef
         ReaderOf(name, isList: false, typeof(TValue))
             .ReadAsync(ItemKeys.After(after), static (key, value) => KeyValuePair.Create(key.ToStringUtf8(), (TValue)value), cancellation);
 
+    /// <summary>
+    /// Follows what the functions of this entity's calls report, until it is cancelled. It begins with the running calls, or else with the one that
+    /// has just ended, and waits out outages. See docs/entities-progress.md.
+    /// </summary>
+    /// <param name="destination">Only the calls to this destination.</param>
+    /// <param name="name">Only the calls with this <see cref="CallOptions.Name"/>.</param>
+    /// <param name="after">A <see cref="CallProgress{T}.Token"/> of this entity, to go on from there.</param>
+    /// <exception cref="RefusedException">A read filter hides the entity.</exception>
+    /// <exception cref="EntityException">The token is malformed, or a piece is not of this type.</exception>
+    public IAsyncEnumerable<CallProgress<T>> FollowProgressAsync<T>(
+        string? destination = null, string? name = null, string? after = null, CancellationToken cancellation = default) =>
+        NewProgressReader(destination, name).ReadAsync<T>(after, cancellation);
+
     public override string ToString() => _key.ToStringUtf8();
 
     [Experimental("APINTERNAL")]
     public Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation) =>
         Track(SendAsync<TReply>(request, idempotencyKey, cancellation));
+
+    internal ProgressReader NewProgressReader(string? destination, string? name) => IsInTransaction
+        ? throw new InvalidOperationException("Progress is no part of a transaction. Follow it through the EntityClient.")
+        : new ProgressReader(_entities.Caller, _key, new ReadGate(_entities, _type, EntityReadKind.State), destination, name);
 
     private static async Task<RefusedException?> RefusalOfAsync(Task<object?> call) => (await WithRefusalAsync(call).ConfigureAwait(false)).Refusal;
 

@@ -45,7 +45,7 @@ internal sealed class ClientDetour(NodeAddress target, IActorRef ownNode, IActor
             }
 
             RequestId id = request.RequestId;
-            if (++_open > (request.Kind == RequestKind.AwaitChange ? room / 2 : room))
+            if (++_open > (request.Kind is RequestKind.AwaitChange or RequestKind.FollowProgress ? room / 2 : room))
             {
                 Answer(id, PeerAnswer.Failed(ResponseOutcome.Overloaded, $"the link to {peer} is down, and its detour is full"));
             }

@@ -99,7 +99,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public bool IsLarge => Payload.Length >= LargeBytes;
 
     /// <summary>Whether the node delays its response on purpose, so that the delay says nothing about its health.</summary>
-    public bool IsLongPoll => Kind == RequestKind.AwaitChange;
+    public bool IsLongPoll => Kind is RequestKind.AwaitChange or RequestKind.FollowProgress;
 
     // Where it is.
     public int Slot = -1;

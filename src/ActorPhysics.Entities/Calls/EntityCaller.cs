@@ -8,6 +8,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Machines;
@@ -48,6 +49,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     public CallMeter? Meter { get; set; }
 
     public RunningConsumers Consumers => LazyInitializer.EnsureInitialized(ref field, () => new RunningConsumers(this));
+
+    public ProgressClient Progress => LazyInitializer.EnsureInitialized(ref field, () => new ProgressClient(this));
 
     public TimeProvider Clock => client.Options.Clock;
 
@@ -183,7 +186,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Waits for the space, which a new cluster has yet to create.</summary>
     public Task<ShardMap> MapAsync(TimeSpan timeout, CancellationToken cancellation) => client.MapOfAsync(Space.Route, isFresh: false, timeout, cancellation, isPatient: true);
 
-    private ValueTask<Reply<ReadOnlyMemory<byte>>> Submit(RequestKind kind, ByteString key, IMessage payload, TimeSpan timeout, CancellationToken cancellation)
+    public ValueTask<Reply<ReadOnlyMemory<byte>>> Submit(
+        RequestKind kind, ByteString key, IMessage payload, TimeSpan timeout, CancellationToken cancellation)
     {
         PendingRequest request = client.Prepare(kind, default, EntityRequests.Encode(payload), timeout);
         (request.Space, request.Key, request.IsPatient) = (Space.Route, key.Memory, true);

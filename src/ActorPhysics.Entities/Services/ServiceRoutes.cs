@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Serialization;
@@ -39,7 +40,8 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     {
         CancellationToken cancelled = (delivery.Call as RunningCall)?.ListenForCancellation() ?? CancellationToken.None;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit, cancelled);
-        var attempt = new CallAttempt(delivery, either.Token);
+        using var progress = ProgressReporter.Begin(delivery);
+        var attempt = new CallAttempt(delivery, either.Token) { Progress = progress };
         return await CallAsync<TRequest, TReply>((request, _, _) => function(request, attempt), delivery, either.Token).ConfigureAwait(false);
     });
 

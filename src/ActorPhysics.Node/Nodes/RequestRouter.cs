@@ -59,7 +59,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         var token = new RequestToken(requester.Id, request.RequestId.Value);
 
         // Requests that wait for a change must leave room for those that make one.
-        int maxPending = request.Kind == RequestKind.AwaitChange ? _maxPending / 2 : _maxPending;
+        int maxPending = request.Kind is RequestKind.AwaitChange or RequestKind.FollowProgress ? _maxPending / 2 : _maxPending;
         if (++requester.Pending - (requester.Flow?.WaitingCount ?? 0) > maxPending)
         {
             RefuseAsOverloaded(token, "too many requests of this connection are under way");
@@ -142,14 +142,17 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             : null;
 
     private static bool NeedsOnlyReplica(in ClientRequest request) =>
-        request.Kind is RequestKind.Command or RequestKind.Read or RequestKind.AwaitChange or RequestKind.Entity && LevelRequests.Ignores(request);
+        (request.Kind is RequestKind.Command or RequestKind.Read or RequestKind.AwaitChange || IsForEntities(request.Kind))
+        && LevelRequests.Ignores(request);
+
+    private static bool IsForEntities(RequestKind kind) => kind is RequestKind.Entity or RequestKind.ReportProgress or RequestKind.FollowProgress;
 
     /// <summary>Has the replica's own loop offer it the request.</summary>
     private void Forward(HostedGroup group, GroupLoop loop, in ClientRequest request, RequestToken token, bool isNode)
     {
         RequestKind kind = request.Kind;
         uint patienceMs = request.PatienceMs;
-        IEntityRuntime? entities = kind == RequestKind.Entity ? node.Entities : null;
+        IEntityRuntime? entities = IsForEntities(kind) ? node.Entities : null;
         if (kind == RequestKind.Command)
         {
             node.Writes.Begin(token, request, group.Traffic);

@@ -21,6 +21,8 @@ internal static class RequestTable
         new(RequestKind.AwaitChange, ReadsGroup, ToReplica(Offer)),
         new(RequestKind.ReadPosition, InCluster(Admin), ToReplica(Offer)),
         new(RequestKind.Entity, InGroup(call => EntityRequests.IsRepair(call) ? Admin : Write), ToReplica(OfferToEntity)),
+        new(RequestKind.ReportProgress, InGroup(Write), ToReplica(OfferToEntity)),
+        new(RequestKind.FollowProgress, ReadsGroup, ToReplica(OfferToEntity)),
         new(RequestKind.EntitySchemas, Anywhere(Read), ToNode(AnswerSchemas)),
         new(RequestKind.EntityActivity, InSpace(Read, EntityRequests.Name), ToNode(AnswerActivity)),
         new(RequestKind.WeakWrite, InGroup(Write), ToReplica(Offer)),

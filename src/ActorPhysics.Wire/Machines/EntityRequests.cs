@@ -185,7 +185,7 @@ internal static class EntityRequests
     public static bool IsInternal(ReadOnlySpan<byte> key) => key is [(byte)'$', ..];
 
     /// <summary>The size differs if a field is unknown or repeated. Ignoring a later build's field would apply half a command.</summary>
-    private static T? Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> encoded)
+    public static T? Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> encoded)
         where T : class, IMessage<T>
     {
         try

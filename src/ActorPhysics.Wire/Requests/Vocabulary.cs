@@ -50,6 +50,8 @@ public enum RequestKind
     EntityActivity = 72,
     Scrub = 73,
     CrashEvidence = 74,
+    ReportProgress = 77,
+    FollowProgress = 78,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

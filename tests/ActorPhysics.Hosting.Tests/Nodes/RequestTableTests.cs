@@ -51,6 +51,8 @@ public sealed class RequestTableTests
         [RequestKind.Quarantine] = GroupAdmin,
         [RequestKind.ReadPosition] = ClusterAdmin,
         [RequestKind.Entity] = GroupWriter,
+        [RequestKind.ReportProgress] = GroupWriter,
+        [RequestKind.FollowProgress] = GroupReader,
         [RequestKind.EntitySchemas] = AnyReader,
         [RequestKind.EntityActivity] = ClusterReader,
         [RequestKind.WeakWrite] = GroupWriter,

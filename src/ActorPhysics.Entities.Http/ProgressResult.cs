@@ -1,0 +1,52 @@
+using System.Text.Json;
+using ActorPhysics.Entities;
+using ActorPhysics.Entities.Progress;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorPhysics.Http;
+
+/// <summary>The progress of an entity's calls as server-sent events. See docs/entities-progress.md.</summary>
+internal sealed class ProgressResult(ProgressReader reader) : IResult
+{
+    public async Task ExecuteAsync(HttpContext httpContext)
+    {
+        await reader.RequireAccessAsync(httpContext.RequestAborted).ConfigureAwait(false);
+        using var output = new EventStream(httpContext);
+        string currentCall = "";
+        await output.CopyAsync("ready", reader.ReadJsonAsync(output.LastEventId, output.Ending), WriteAsync).ConfigureAwait(false);
+
+        async Task WriteAsync(CallProgress<string> news)
+        {
+            if (news.Kind != ProgressKind.Pieces)
+            {
+                currentCall = news.Kind == ProgressKind.Reset ? news.Call : currentCall;
+                await output.WriteAsync(NameOf(news.Kind), Describe(news), news.Token).ConfigureAwait(false);
+                return;
+            }
+
+            if (news.Pieces is not [var array])
+            {
+                await output.RenewIdAsync(news.Token).ConfigureAwait(false);
+                return;
+            }
+
+            if (news.Call != currentCall)
+            {
+                currentCall = news.Call;
+                await output.WriteAsync("call", Describe(news), id: null).ConfigureAwait(false);
+            }
+
+            await output.WriteAsync(name: null, array, news.Token).ConfigureAwait(false);
+        }
+    }
+
+    private static string NameOf(ProgressKind kind) => kind switch
+    {
+        ProgressKind.Reset => "reset",
+        ProgressKind.End => "end",
+        _ => "gap",
+    };
+
+    private static string Describe(CallProgress<string> news) =>
+        JsonSerializer.Serialize(new { news.Call, news.Destination, news.Name, news.Attempt }, JsonSerializerOptions.Web);
+}
