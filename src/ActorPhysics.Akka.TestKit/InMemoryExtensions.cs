@@ -17,7 +17,7 @@ public static class InMemoryExtensions
     /// </summary>
     /// <param name="time">
     /// The time of day for entities and their timers. It becomes the application's <see cref="TimeProvider"/> too. By default it is the registered
-    /// one, or else the system's. Time-outs always run in real time.
+    /// one, or else the system's. Time-outs run in real time.
     /// </param>
     /// <exception cref="InvalidOperationException"><c>AddAkka</c> has not been called.</exception>
     public static IServiceCollection UseActorPhysicsInMemory(this IServiceCollection services, TimeProvider? time = null)
@@ -67,7 +67,18 @@ public static class InMemoryExtensions
     }
 
     /// <summary>
+    /// Says for how long, in real time, a call's function must wait without running any code before <see cref="AdvanceTimeAsync"/> goes on past it.
+    /// The default is a third of that method's timeout, so 10 seconds.
+    /// </summary>
+    public static IServiceCollection AssumeCallsHangAfter(this IServiceCollection services, TimeSpan silence)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(silence, TimeSpan.Zero);
+        return services.AddSingleton(new HangLimit(silence));
+    }
+
+    /// <summary>
     /// Moves the test's clock on. It stops at each timer, deadline and retry on the way, and waits there as <see cref="WaitForOwedWorkAsync"/> does.
+    /// It goes on past a call that hangs, whose attempts then time out on the test's clock; see <see cref="AssumeCallsHangAfter"/>.
     /// </summary>
     /// <param name="advance">Moves the clock of <see cref="UseActorPhysicsInMemory"/>, as <c>FakeTimeProvider.Advance</c> does.</param>
     /// <param name="allowFailures">Returns the failures. Otherwise the first one throws, and the time stays there.</param>
@@ -89,11 +100,11 @@ public static class InMemoryExtensions
             throw new InvalidOperationException("AdvanceTimeAsync needs services.UseActorPhysicsInMemory(time).");
         }
 
-        var wait = new OwedWorkWait(node, services);
+        var wait = new OwedWorkWait(node, services, timeout ?? DefaultTimeout) { PassesHungCalls = true };
         List<WorkFailure> failures = [];
         for (DateTimeOffset end = clock.GetUtcNow() + time; ;)
         {
-            await wait.RunAsync(timeout ?? DefaultTimeout, cancellation).ConfigureAwait(false);
+            await wait.RunAsync(cancellation).ConfigureAwait(false);
             failures.AddRange(node.TakeFailures());
             if (!allowFailures && failures.Count > 0)
             {
@@ -133,7 +144,7 @@ public static class InMemoryExtensions
         ArgumentNullException.ThrowIfNull(services);
         InMemoryNode node = services.GetService<InMemoryNode>()
             ?? throw new InvalidOperationException("WaitForOwedWorkAsync needs services.UseActorPhysicsInMemory().");
-        await new OwedWorkWait(node, services).RunAsync(timeout ?? DefaultTimeout, cancellation).ConfigureAwait(false);
+        await new OwedWorkWait(node, services, timeout ?? DefaultTimeout).RunAsync(cancellation).ConfigureAwait(false);
         IReadOnlyList<WorkFailure> failures = node.TakeFailures();
         return allowFailures || failures.Count == 0 ? failures : throw new OwedWorkException(failures);
     }

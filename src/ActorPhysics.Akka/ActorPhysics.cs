@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
@@ -31,6 +32,9 @@ public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers
 
     /// <inheritdoc cref="FailureLog.Listener"/>
     internal Action<ReportedFailure>? OnFailure { get; init; }
+
+    /// <inheritdoc cref="EffectCarrier.Watch"/>
+    internal Func<EffectDelivery, CancellationTokenSource, TimeSpan, IDisposable>? WatchAttempt { get; init; }
 
     /// <summary>Registers what needs the system's services, just before the node starts.</summary>
     internal Action<PhysicsSetup, ActorSystem>? Complete { get; init; }

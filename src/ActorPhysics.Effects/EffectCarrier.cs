@@ -28,6 +28,13 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
     [Experimental("APINTERNAL")]
     public Func<string, bool>? ProxyRetries { get; init; }
 
+    /// <summary>
+    /// Lets a test host time an attempt out on its own clock. It is called in the attempt's flow, with the source and the length of its limit.
+    /// The result is disposed of when the attempt ends.
+    /// </summary>
+    [Experimental("APINTERNAL")]
+    public Func<EffectDelivery, CancellationTokenSource, TimeSpan, IDisposable>? Watch { get; init; }
+
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
     {
         ArgumentNullException.ThrowIfNull(delivery);
@@ -96,10 +103,11 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         }
 
         using var limit = new CancellationTokenSource(patience, time);
+        using IDisposable? watch = Watch?.Invoke(delivery, limit, patience);
         if (!_runs.TryBegin(delivery, out DelivererRun run))
         {
             return await JoinAsync(run, delivery.History, limit.Token).ConfigureAwait(false)
-                ?? DeliveryResult.Failed($"no answer within {patience}; an earlier attempt still runs");
+                ?? DeliveryResult.TimedOut($"no answer within {patience}; an earlier attempt still runs");
         }
 
         // The deliverer's token has no timer of its own: a callback that throws on a timer's thread ends the process.
@@ -115,7 +123,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         {
             _ = _runs.KeepSuccessAsync(run);
             _ = cancellation.CancelAsync();
-            return DeliveryResult.Failed($"no answer within {patience}");
+            return DeliveryResult.TimedOut($"no answer within {patience}");
         }
         catch (Exception fault)
         {

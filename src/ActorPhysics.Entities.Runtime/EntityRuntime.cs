@@ -14,6 +14,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.State;
@@ -106,6 +107,13 @@ internal sealed class EntityRuntime : IEntityRuntime
 
     /// <summary>Has the shard's scheduler read the time of day now, and not only within a second.</summary>
     public void WakeScheduler(ReplicaActor replica) => (_schedulers.TryGetValue(replica, out ShardScheduler? scheduler) ? scheduler : null)?.Post();
+
+    public IShardCalls CallsOf(ReplicaActor replica) => new ShardCalls(
+        replica.Machine<EntityMachine>().Tables,
+        queue => _schedulers.TryGetValue(replica, out ShardScheduler? scheduler) ? scheduler.ClaimsOf(queue) : [],
+        _node.Policies,
+        _node.Id,
+        _node.Clock.WallTime);
 
     public byte[] EncodeSchemas() => EntityRequests.Encode(new Schemas { Rows = { Types.All.Select(type => type.Schema) } });
 

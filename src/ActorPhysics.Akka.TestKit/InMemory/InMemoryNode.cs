@@ -19,6 +19,8 @@ internal sealed class InMemoryNode(IServiceProvider services)
 
     public TestDestinations Destinations { get; } = new();
 
+    public HungCalls HungCalls { get; } = new(services.GetService<TimeProvider>() ?? TimeProvider.System, services.GetService<HangLimit>());
+
     /// <param name="configure">Runs the application's callback of <c>AddAkka</c>.</param>
     /// <exception cref="InvalidOperationException">That callback adds no node.</exception>
     public AkkaConfigurationBuilder Configure(Func<AkkaConfigurationBuilder> configure)
@@ -60,6 +62,7 @@ internal sealed class InMemoryNode(IServiceProvider services)
     {
         IsInMemory = true,
         Time = services.GetService<TimeProvider>() is { } time && time != TimeProvider.System ? new TestTime(time) : TimeProvider.System,
+        WatchAttempt = HungCalls.Watch,
         OnFailure = failure =>
         {
             if (!TestDestinations.IsDeadline(failure.Fault))

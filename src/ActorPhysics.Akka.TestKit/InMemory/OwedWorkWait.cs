@@ -1,19 +1,23 @@
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Akka.Testing.InMemory;
 
 /// <summary>One wait for the node and for the services that work in the background. Each can give the other more to do.</summary>
-internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services)
+internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services, TimeSpan timeout)
 {
     private IReadOnlyList<string> _owed = ["The node does not answer."];
 
     /// <inheritdoc cref="OwedWorkSurvey.NextDue"/>
     public ulong NextDue { get; private set; }
 
+    /// <summary>Whether the wait ends although calls hang, because the caller will move the clock.</summary>
+    public bool PassesHungCalls { get; init; }
+
     /// <exception cref="TimeoutException">The message lists what is still owed, and the failures so far.</exception>
-    public async Task RunAsync(TimeSpan timeout, CancellationToken cancellation)
+    public async Task RunAsync(CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(TestAccess.AllowBreakpoints(timeout));
@@ -49,15 +53,17 @@ internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services)
         }
     }
 
+    private OwedWorkSurvey Survey(NodeCore core) =>
+        OwedWorkSurvey.Take(core, node.Destinations.EndAtDeadline, PassesHungCalls ? node.HungCalls.Find(timeout) : []);
+
     /// <returns>The <see cref="OwedWorkSurvey.Revision"/> at which the node owed nothing.</returns>
     private async Task<long> DrainNodeAsync(CancellationToken cancellation)
     {
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
-            OwedWorkSurvey survey =
-                await node.LookAsync(core => OwedWorkSurvey.Take(core, node.Destinations.EndAtDeadline), cancellation).ConfigureAwait(false);
-            if (survey.Owed.Count == 0)
+            OwedWorkSurvey survey = await node.LookAsync(Survey, cancellation).ConfigureAwait(false);
+            if (survey.Owed.Count == 0 && !(PassesHungCalls && node.HungCalls.TimeOutDue()))
             {
                 NextDue = survey.NextDue;
                 return survey.Revision;

@@ -341,6 +341,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             HostProblem = _findings.Problem,
             DataLeftBehind = _findings.DataLeftBehind,
             OnFailure = _setup.OnFailure,
+            WatchAttempt = _setup.WatchAttempt,
             Entities = _entities,
             UsesEntities = _entities.HasClient,
         };

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
@@ -38,6 +39,7 @@ internal static class OutboxCommand
                 [.. pages.SelectMany(page => page.Dead)])
             {
                 Queues = QueueStatus.Sum(pages.SelectMany(page => page.Queues)),
+                Running = [.. pages.SelectMany(page => page.Running).OrderByDescending(call => call.AgeMs)],
                 Paused = pages.Aggregate(PausedQueues.None, (paused, page) => paused.Union(page.Paused)),
             };
             Print(all, parsed.GetValue(dead), parsed.GetValue(json));
@@ -63,6 +65,7 @@ internal static class OutboxCommand
                 ["held"] = page.IsHeld,
                 ["queues"] = JsonText.ArrayOf(page.Queues, queue => ToJson(queue, now)),
                 ["effects"] = effects,
+                ["running"] = JsonText.ArrayOf(page.Running, RunningCalls.ToJson),
             });
             return;
         }
@@ -86,6 +89,11 @@ internal static class OutboxCommand
             Console.WriteLine(TerminalText.Escape(
                 $"{dead.Effect.Id}  to {OwedQueues.Of(dead.Effect)}{from}, given up {Show(dead.GivenUpAt)} "
                 + $"after {dead.Attempts} attempts: {dead.Reason}"));
+        }
+
+        foreach (ListedAttempt call in isDead ? [] : page.Running)
+        {
+            Console.WriteLine(TerminalText.Escape($"running: {RunningCalls.LineOf(call)}"));
         }
 
         foreach (OwedEffect owed in isDead ? [] : page.Pending)

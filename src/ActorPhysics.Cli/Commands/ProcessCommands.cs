@@ -2,9 +2,11 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -49,8 +51,15 @@ internal static class ProcessCommands
         command.Add(json);
         return command;
 
-        Task<int> ShowAsync(ParseResult parsed, Subject entity, CancellationToken cancellation) => Task.FromResult(
-            parsed.GetValue(json) ? Print(ProgressJson.Of(entity.Details, entity.Report)) : Print(ProgressText.Of(entity.Details, entity.Report)));
+        async Task<int> ShowAsync(ParseResult parsed, Subject entity, CancellationToken cancellation)
+        {
+            bool mayHaveCalls = entity.Details.HasMorePending || entity.Details.Pending.Any(work => work.Receiver.IsEmpty);
+            IReadOnlyList<ListedAttempt>? running =
+                mayHaveCalls ? await RunningCalls.ReadAsync(entity.Caller.Client, entity.Shard, entity.Key.ToStringUtf8(), cancellation) : [];
+            return parsed.GetValue(json)
+                ? Print(ProgressJson.Of(entity.Details, entity.Report, running))
+                : Print(ProgressText.Of(entity.Details, entity.Report, running));
+        }
     }
 
     public static Command Steer(ClusterAccess access, string name, Steering steering, string description) =>
@@ -92,7 +101,7 @@ internal static class ProcessCommands
                 return ExitCodes.Failed;
             }
 
-            return await act(parsed, new Subject(caller, key, details, report), cancellation);
+            return await act(parsed, new Subject(caller, key, stored.Frontier.Group, details, report), cancellation);
         });
         return command;
     }
@@ -139,5 +148,5 @@ internal static class ProcessCommands
         return ExitCodes.Done;
     }
 
-    private sealed record Subject(EntityCaller Caller, ByteString Key, EntityDetails Details, TypeReport Report);
+    private sealed record Subject(EntityCaller Caller, ByteString Key, GroupId Shard, EntityDetails Details, TypeReport Report);
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Cli.Entities.ProgressText;
@@ -28,12 +29,13 @@ internal static class ProgressJson
         ["mayHaveMore"] = report.HasMoreProcesses || report.MayHaveMoreFailures || report.HasMorePaused || report.IsIncomplete,
     };
 
-    public static JsonObject Of(EntityDetails entity, TypeReport report) => new()
+    public static JsonObject Of(EntityDetails entity, TypeReport report, IReadOnlyList<ListedAttempt>? running) => new()
     {
         ["state"] = ValueOf(entity.Row.State),
         ["isPaused"] = entity.IsPaused,
         ["timers"] = JsonText.ArrayOf(entity.Timers, timer => new JsonObject { ["name"] = timer.Name, ["due"] = TimeOf(timer.Due) }),
         ["owed"] = JsonText.ArrayOf(entity.Pending, Of),
+        ["running"] = running is null ? null : JsonText.ArrayOf(running, RunningCalls.ToJson),
         ["failing"] = JsonText.ArrayOf(report.Failures, Of),
         ["events"] = JsonText.ArrayOf(entity.Events, row => new JsonObject
         {

@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -17,12 +18,13 @@ internal static class ProgressText
         .. Section("paused", report.Paused.Select(IdOf), report.HasMorePaused),
     ];
 
-    public static IEnumerable<string> Of(EntityDetails entity, TypeReport report) =>
+    public static IEnumerable<string> Of(EntityDetails entity, TypeReport report, IReadOnlyList<ListedAttempt>? running) =>
     [
         $"state: {(entity.Row.Version == 0 ? "none" : EntityLine.TextOf(entity.Row.State))}",
         $"paused: {(entity.IsPaused ? "yes" : "no")}",
         .. Section("timers", entity.Timers.Select(timer => $"{TimeOf(timer.Due)}  {NameOr(timer.Name, "(expiry)")}"), entity.HasMoreTimers),
         .. Section("owed", entity.Pending.Select(LineOf), entity.HasMorePending),
+        .. RunningOf(running),
         .. FailuresOf(report),
         .. Section("events, newest first", entity.Events.Select(LineOf), entity.HasOlderEvents),
     ];
@@ -41,6 +43,13 @@ internal static class ProgressText
             report.Processes.Select(row => $"{IdOf(row.Key)}  {row.Step} since {TimeOf(row.Since)}"),
             report.HasMoreProcesses),
     ];
+
+    private static IEnumerable<string> RunningOf(IReadOnlyList<ListedAttempt>? calls) => calls switch
+    {
+        null => ["running: not shown without the role admin"],
+        [] => [],
+        _ => Section("running", calls.Select(RunningCalls.LineOf), hasMore: calls.Count == RunningCalls.MaxOfEntity),
+    };
 
     private static IEnumerable<string> FailuresOf(TypeReport report) => Section(
         "failing",

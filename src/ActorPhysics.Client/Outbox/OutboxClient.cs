@@ -18,6 +18,9 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 
     public GroupId Group { get; } = group;
 
+    /// <summary>The key of the entity whose running calls are listed; empty for all.</summary>
+    internal string Owner { get; init; } = "";
+
     /// <summary>Reads the outbox of every group. Groups that only unreachable nodes host are missing.</summary>
     /// <param name="most">The most pending effects, and dead letters, to list per group. The counts cover all.</param>
     /// <exception cref="RequestRefusedException">No node answers, or of some group no leader is known, or it does not answer.</exception>
@@ -107,7 +110,7 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 
     private async Task<OutboxPage> ReadAsync(MembershipView? known, int most, CancellationToken cancellation)
     {
-        byte[] query = OutboxCodec.EncodeQuery(most);
+        byte[] query = OutboxCodec.EncodeQuery(most, Owner);
         ReadOnlyMemory<byte> answer = await AskLeaderAsync(
             known,
             leader => client.OrderAsync(leader, RequestKind.ReadOutbox, Group, query, client.Options.RequestTimeout, cancellation),

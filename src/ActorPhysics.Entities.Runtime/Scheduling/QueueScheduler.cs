@@ -28,6 +28,8 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     /// <summary>Null for another system, which has a time-out instead.</summary>
     private SlowAttempts? Slow => OwedQueues.IsOfEntities(name) ? field ??= new SlowAttempts(_throttle) : null;
 
+    public IEnumerable<Attempt> Claims => _claims.Values;
+
     public void ReadFromStart() => _readers = CreateReaders(name);
 
     /// <inheritdoc cref="Scheduler.Plan"/>

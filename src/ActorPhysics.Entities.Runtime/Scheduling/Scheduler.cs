@@ -26,6 +26,9 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
     private int _settling;
     private EntityTables? _tables;
 
+    /// <summary>The attempts of a queue whose settlements are not applied yet.</summary>
+    public IEnumerable<Attempt> ClaimsOf(string queue) => _queues.GetValueOrDefault(queue)?.Claims ?? [];
+
     /// <summary>Adds the attempts that begin now, and returns when to be called again if nothing happens before.</summary>
     public MonotonicTime Plan(ShardView view, List<Attempt> begun)
     {

@@ -67,6 +67,9 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         }
     }
 
+    /// <inheritdoc cref="Scheduler.ClaimsOf"/>
+    public IEnumerable<Attempt> ClaimsOf(string queue) => _term?.Scheduler.ClaimsOf(queue) ?? [];
+
     public void TimerFired(TimerHandle timer, ulong tag) => Run();
 
     public void RunOnLoop()

@@ -4,10 +4,12 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -23,14 +25,16 @@ internal sealed class OwedWorkSurvey
 
     private readonly NodeCore _node;
     private readonly Action<EffectId> _endAtDeadline;
+    private readonly IReadOnlyDictionary<EffectId, DateTimeOffset> _hung;
     private readonly LogTime _logTime;
     private readonly ulong _handlerTimeMs;
     private readonly List<string> _owed = [];
 
-    private OwedWorkSurvey(NodeCore node, Action<EffectId> endAtDeadline)
+    private OwedWorkSurvey(NodeCore node, Action<EffectId> endAtDeadline, IReadOnlyDictionary<EffectId, DateTimeOffset> hung)
     {
         _node = node;
         _endAtDeadline = endAtDeadline;
+        _hung = hung;
         _logTime = node.Clock.WallTime;
         _handlerTimeMs = node.Clock.OwnWallTime.UnixMilliseconds;
     }
@@ -45,9 +49,10 @@ internal sealed class OwedWorkSurvey
     public ulong NextDue { get; private set; } = EntityRequests.MaxTime;
 
     /// <summary>Call it on the node's loop.</summary>
-    public static OwedWorkSurvey Take(NodeCore node, Action<EffectId> endAtDeadline)
+    /// <param name="hung">The calls that count as waiting for a later time, each with that time.</param>
+    public static OwedWorkSurvey Take(NodeCore node, Action<EffectId> endAtDeadline, IReadOnlyDictionary<EffectId, DateTimeOffset> hung)
     {
-        var survey = new OwedWorkSurvey(node, endAtDeadline);
+        var survey = new OwedWorkSurvey(node, endAtDeadline, hung);
         foreach (HostedGroup group in node.Replicas.All.Where(group => group.RetiredBecause is null))
         {
             survey.AddGroup(group);
@@ -69,14 +74,8 @@ internal sealed class OwedWorkSurvey
         };
     }
 
-    private static IEnumerable<(ByteString Key, LaneRow Row)> LanesOf(EntityTables tables, string queue, LaneState state)
-    {
-        for (StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, state), OwedKeys.IndexEnd(queue, state)); row.MoveNext();)
-        {
-            byte[] key = OwedKeys.LaneOfIndex(row.Key);
-            yield return (ByteString.CopyFrom(key), tables.Lanes.Find(key)!);
-        }
-    }
+    private static IEnumerable<(ByteString Key, LaneRow Row)> LanesOf(EntityTables tables, string queue, LaneState state) =>
+        OwedListing.ReadLanes(tables, queue, state).Select(key => (key, tables.Lanes.Find(key.Span)!));
 
     private void AddGroup(HostedGroup group)
     {
@@ -116,12 +115,15 @@ internal sealed class OwedWorkSurvey
     private void AddQueue(ReplicaActor replica, EntityTables tables, string queue)
     {
         var runtime = (EntityRuntime)_node.Entities!;
+        HashSet<EffectId> hung = FindHung(runtime.CallsOf(replica), queue);
+        int startable = hung.Count < _node.Policies.Of(queue).MostInFlight ? MaxLanesOfQueue : 0;
         IEnumerable<(ByteString Key, LaneRow Row)> waiting =
-            LanesOf(tables, queue, LaneState.Waiting).Where(lane => !SteeringFeature.IsPaused(tables, EntityKeys.EntityOf(lane.Key.Span)));
+            Lanes(LaneState.Waiting).Where(lane => !SteeringFeature.IsPaused(tables, EntityKeys.EntityOf(lane.Key.Span)));
         NoteDue(waiting.Select(lane => lane.Row.Rank).FirstOrDefault());
-        IEnumerable<(ByteString, LaneRow)> due = LanesOf(tables, queue, LaneState.Ending)
-            .Concat(LanesOf(tables, queue, LaneState.Ready).Take(MaxLanesOfQueue))
-            .Concat(waiting.Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(tables, lane.Row)).Take(MaxLanesOfQueue));
+        IEnumerable<(ByteString, LaneRow)> due = Lanes(LaneState.Ending)
+            .Concat(Lanes(LaneState.Running))
+            .Concat(Lanes(LaneState.Ready).Take(startable))
+            .Concat(waiting.Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(tables, lane.Row)).Take(startable));
         var hastened = new Settlements();
         foreach ((ByteString key, LaneRow lane) in due)
         {
@@ -144,6 +146,24 @@ internal sealed class OwedWorkSurvey
         {
             runtime.TellShard(replica.Group, CommandKind.SettleOwed, EntityRequests.Encode(hastened), static _ => { });
         }
+
+        IEnumerable<(ByteString Key, LaneRow Row)> Lanes(LaneState state) => LanesOf(tables, queue, state)
+            .Where(lane => lane.Row.Head.Ending == Ending.Deadline || !hung.Contains(EffectIds.Decode(lane.Row.Head.Id)));
+    }
+
+    private HashSet<EffectId> FindHung(IShardCalls calls, string queue)
+    {
+        HashSet<EffectId> found = [];
+        foreach (ListedAttempt call in _hung.Count == 0 ? [] : calls.ListRunning(owner: "", most: int.MaxValue))
+        {
+            if (call.Destination == queue && _hung.TryGetValue(call.Id, out DateTimeOffset stop))
+            {
+                found.Add(call.Id);
+                NoteDue((ulong)stop.ToUnixTimeMilliseconds());
+            }
+        }
+
+        return found;
     }
 
     private void NoteDue(ulong time) => NextDue = time > _handlerTimeMs ? Math.Min(NextDue, time) : NextDue;

@@ -9,6 +9,7 @@ using ActorPhysics.Protocol.Outbox;
 namespace ActorPhysics.Hosting.Monitoring;
 
 /// <summary>The queues of one replica at one moment, for its status, its health and the gauges.</summary>
+/// <param name="All">The age of a queue of calls is that of <see cref="IShardCalls.FindDelay"/>.</param>
 internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Paused, LogTime Now)
 {
     private const int MaxQueuesNamed = 3;
@@ -38,6 +39,11 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
 
         LogTime now = node.Clock.WallTime;
         ImmutableArray<QueueStatus> queues = OwedWork.ReadQueues(replica, now);
+        if (replica.Engine.State.Queues.AreStored && queues.Any(HasCalls) && node.Entities is { } entities)
+        {
+            queues = replica.ReadState<ImmutableArray<QueueStatus>?>(_ => WithDelays(queues, entities.CallsOf(replica))) ?? queues;
+        }
+
         return new Backlog(queues, replica.Outbox.Paused, now)
         {
             HasNoRoomForDead = replica.Outbox.Dead.Count >= OutboxState.MostDead,
@@ -56,6 +62,11 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
             [Pauses(), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters()];
         return [.. notices.OfType<string>()];
     }
+
+    private static bool HasCalls(QueueStatus queue) => queue is { Pending: > 0, IsPaused: false } && !OwedQueues.IsOfEntities(queue.Name);
+
+    private static ImmutableArray<QueueStatus> WithDelays(ImmutableArray<QueueStatus> queues, IShardCalls calls) =>
+        [.. queues.Select(queue => HasCalls(queue) ? queue with { Oldest = calls.FindDelay(queue) } : queue)];
 
     private static string[] ReadUnsettled(ReplicatedState state) =>
         [.. (state.Machine as IErasingMachine)?.ReadUnfinishedErasures().Take(MaxEntitiesNamed).Select(each => each.Key) ?? []];

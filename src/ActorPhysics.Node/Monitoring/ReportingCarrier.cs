@@ -1,16 +1,19 @@
+using System.Text;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Hosting.Monitoring;
 
-/// <summary>Reports every attempt that does not deliver its effect. Used on the loop.</summary>
-internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failures) : IEffectCarrier
+/// <summary>Reports every attempt that does not deliver its effect, and says which setting has cut one short. Used on the loop.</summary>
+internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failures, DestinationPolicies policies) : IEffectCarrier
 {
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => carrier.Carry(delivery, result =>
     {
         if (result.Outcome != DeliveryOutcome.Delivered && !IsAnswer(delivery, result))
         {
-            string detail = $"attempt {delivery.Attempt} at {delivery.IdempotencyKey}: {result.Reason}";
+            result = TimeLimits.Explain(delivery, result, policies.Of(delivery.Effect.Destination));
+            string caller = delivery is { Request: not null, Effect.Owner: { } owner } ? $" from {Encoding.UTF8.GetString(owner.Bytes)}" : "";
+            string detail = $"attempt {delivery.Attempt} at {delivery.IdempotencyKey}{caller}: {result.Reason}";
             failures.Report($"Delivery to '{delivery.Effect.Destination}'", KindOf(result), detail, result.Fault);
         }
 
@@ -23,6 +26,7 @@ internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failu
 
     private static string KindOf(DeliveryResult result) => result switch
     {
+        { IsTimeout: true } => "timeout",
         { Fault: { } fault } => fault.GetType().Name,
         { Status: { } status } => $"status {status}",
         { IsInDoubt: true } => "in doubt",

@@ -101,8 +101,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
             {
                 TimeoutOf = to => Policies.Of(to).Timeout,
                 ProxyRetries = to => Policies.Of(to).ProxyRetries,
+                Watch = ports.WatchAttempt,
             };
-        Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, new ReportingCarrier(carrier, Failures), Loop, Clock);
+        carrier = new ReportingCarrier(carrier, Failures, Policies);
+        Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, Policies, new OutboxHost(Id, Requests, Writes) { Failures = Failures }, Random);
         Backups = new BackupHandler(this);
         Importer = new BackupImporter(options, ports);

@@ -103,6 +103,9 @@ internal sealed record NodePorts(
     /// <inheritdoc cref="FailureLog.Listener"/>
     public Action<ReportedFailure>? OnFailure { get; init; }
 
+    /// <inheritdoc cref="ActorPhysics.Effects.EffectCarrier.Watch"/>
+    public Func<EffectDelivery, CancellationTokenSource, TimeSpan, IDisposable>? WatchAttempt { get; init; }
+
     /// <summary>Called once, on the loop, when the node first meets an entity. Null in a host without entities.</summary>
     public IEntityHost? Entities { get; init; }
 
@@ -139,6 +142,9 @@ internal interface IEntityRuntime
 
     /// <summary>A replica of a shard applied something, or its role changed.</summary>
     void OnReplicaMoved(ReplicaActor replica);
+
+    /// <summary>The result reads the replica's store, which may fail.</summary>
+    IShardCalls CallsOf(ReplicaActor replica);
 
     /// <summary>The answer to <see cref="RequestKind.EntitySchemas"/>.</summary>
     byte[] EncodeSchemas();

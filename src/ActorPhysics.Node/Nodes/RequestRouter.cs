@@ -339,7 +339,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public static RequestRefusal? AnswerOutbox(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token)
     {
         ReplicaActor replica = group.Actor!;
-        if (!OutboxCodec.TryDecodeQuery(request.Operation, out int limit))
+        if (!OutboxCodec.TryDecodeQuery(request.Operation, out int limit, out string owner))
         {
             return Offer(group, requester, request, token);
         }
@@ -352,6 +352,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         if (!ReplicaRequests.TryReadOutbox(replica, limit, group.Node.Clock.WallTime, out OutboxPage? page, out RequestRefusal? refusal))
         {
             return refusal;
+        }
+
+        if (replica is { KeepsState: true, Engine.State.Queues.AreStored: true } && page.PendingCount > 0)
+        {
+            page = page with { Running = [.. replica.ReadState(_ => group.Node.Entities?.CallsOf(replica).ListRunning(owner, limit)) ?? []] };
         }
 
         group.Replies.Served(token, QueryOutcome.Answered, page.Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);

@@ -101,6 +101,12 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
     [Experimental("APINTERNAL")]
     public static DeliveryResult Thrown(Exception fault) => Failed($"{fault.GetType().Name}: {fault.Message}") with { Fault = fault };
 
+    /// <summary>Whether the attempt has used up the time that the node gave it.</summary>
+    internal bool IsTimeout { get; private init; }
+
+    [Experimental("APINTERNAL")]
+    public static DeliveryResult TimedOut(string reason) => Failed(reason) with { IsTimeout = true };
+
     [Experimental("APINTERNAL")]
     public DeliveryResult WithError(string? error) => this with { Error = error };
 

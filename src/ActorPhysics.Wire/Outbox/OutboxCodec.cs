@@ -49,12 +49,18 @@ public static class OutboxCodec
         return isAnswer;
     }
 
-    public static byte[] EncodeQuery(int most) => new Protos.OutboxQuery { Most = (uint)most }.ToByteArray();
+    public static byte[] EncodeQuery(int most) => EncodeQuery(most, owner: "");
 
-    public static bool TryDecodeQuery(ReadOnlySpan<byte> operation, out int most)
+    public static bool TryDecodeQuery(ReadOnlySpan<byte> operation, out int most) => TryDecodeQuery(operation, out most, out _);
+
+    /// <param name="owner">The key of the entity whose running calls are wanted; empty for all.</param>
+    internal static byte[] EncodeQuery(int most, string owner) => new Protos.OutboxQuery { Most = (uint)most, Owner = owner }.ToByteArray();
+
+    internal static bool TryDecodeQuery(ReadOnlySpan<byte> operation, out int most, out string owner)
     {
         bool isQuery = GeneratedMessages.TryParse(Protos.OutboxQuery.Parser, operation, out Protos.OutboxQuery? message);
         most = (int)Math.Min(message?.Most ?? 0, OutboxPage.MostEffects);
+        owner = message?.Owner ?? "";
         return isQuery;
     }
 }
@@ -75,6 +81,9 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
     public bool IsHeld => Paused.ByDefault;
 
     internal PausedQueues Paused { get; init; } = PausedQueues.None;
+
+    /// <summary>The calls of entities that are being attempted.</summary>
+    internal ImmutableArray<ListedAttempt> Running { get; init; } = [];
 
     /// <summary>The group's machine cannot emit effects, so there is nothing to pause.</summary>
     internal bool HasNoEffects { get; init; }
@@ -100,6 +109,7 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
         message.Paused = Paused.IsEmpty ? null : OutboxMapping.ToMessage(Paused);
         message.Queues.Add(Queues.Select(OutboxMapping.ToMessage));
         message.PendingEffects.Add(Pending.Select(OutboxMapping.ToMessage));
+        message.Running.Add(Running.Select(call => call.ToMessage()));
         message.DeadEffects.Add(Dead.Select(OutboxMapping.ToMessage));
         return message.ToByteArray();
     }
@@ -124,6 +134,7 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
         {
             Queues = paused.Describe(message.Queues.Select(OutboxMapping.FromMessage)),
             Paused = paused,
+            Running = [.. message.Running.Select(ListedAttempt.FromMessage)],
             HasNoEffects = message.HasNoEffects,
         };
         return true;

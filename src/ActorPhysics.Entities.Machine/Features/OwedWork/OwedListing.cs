@@ -50,7 +50,7 @@ internal static class OwedListing
     /// <summary>The lanes that have failed come first.</summary>
     public static IEnumerable<OutboundEffect> ReadPending(EntityTables tables, string queue)
     {
-        foreach (LaneState state in (LaneState[])[LaneState.Waiting, LaneState.Ending, LaneState.Ready])
+        foreach (LaneState state in (LaneState[])[LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Ready])
         {
             for (StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, state), OwedKeys.IndexEnd(queue, state)); row.MoveNext();)
             {
@@ -60,6 +60,15 @@ internal static class OwedListing
                     yield return ToEffect(EntityKeys.EntityOf(key), item);
                 }
             }
+        }
+    }
+
+    /// <summary>The keys of a queue's lanes in one state, in the order of their ranks.</summary>
+    public static IEnumerable<ByteString> ReadLanes(EntityTables tables, string queue, LaneState state)
+    {
+        for (StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, state), OwedKeys.IndexEnd(queue, state)); row.MoveNext();)
+        {
+            yield return UnsafeByteOperations.UnsafeWrap(OwedKeys.LaneOfIndex(row.Key));
         }
     }
 

@@ -78,6 +78,7 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
         ActivitySurvey activity = await surveys.Activity.Value.ConfigureAwait(false);
         OwedSurvey? owed = reading is null ? null : await reading.ConfigureAwait(false);
         (CallSummary total, CallFigures[] steps) = activity.Select(query["type"], query["request"]);
+        string? itemsRefusal = viewer.OutboxRefusal ?? viewer.EntitiesRefusal;
         return new ApplicationView(
             activity.CountedNodes,
             activity.Gaps,
@@ -87,7 +88,8 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             activity.ListRequests(),
             viewer.EntitiesRefusal is { } hidden ? Withheld<BusyRow>(hidden) : new(activity.ListBusiest(), Note: null),
             viewer.OutboxRefusal is { } denial ? Withheld<QueueRow>(denial) : owed!.ListQueues(),
-            (viewer.OutboxRefusal ?? viewer.EntitiesRefusal) is { } refusal ? Withheld<DeadLetterRow>(refusal) : owed!.ListDead(),
+            itemsRefusal is null ? owed!.ListRunning() : Withheld<RunningRow>(itemsRefusal),
+            itemsRefusal is null ? owed!.ListDead() : Withheld<DeadLetterRow>(itemsRefusal),
             activity.ListConsumers(showsData: viewer.EntitiesRefusal is null),
             viewer.EntitiesRefusal is null ? activity.ListSetAside() : []);
     }

@@ -24,6 +24,7 @@ internal sealed record ApplicationView(
     RequestRow[] Requests,
     Listing<BusyRow> Busiest,
     Listing<QueueRow> Destinations,
+    Listing<RunningRow> Running,
     Listing<DeadLetterRow> DeadLetters,
     ConsumerRow[] Consumers,
     SetAsideRow[] SetAside);
@@ -43,6 +44,8 @@ internal sealed record EntityName(string Type, string Id);
 
 /// <param name="Calls">A lower bound, for the last minute.</param>
 internal sealed record BusyRow(EntityName Entity, long Calls);
+
+internal sealed record RunningRow(EntityName Owner, string Destination, string Request, string Node, uint Attempt, ulong AgeSeconds);
 
 internal sealed record DeadLetterRow(string Id, EntityName? Owner, string Queue, uint Attempts, ulong GivenUpAtMs, string Reason);
 
@@ -75,6 +78,7 @@ internal sealed record EntityView(
     bool IsPaused,
     Listing<TimerView> Timers,
     Listing<PendingRow> Pending,
+    Listing<RunningRow> Running,
     Listing<DeadLetterRow> DeadLetters,
     EventView[] Events,
     bool HasOlderEvents);

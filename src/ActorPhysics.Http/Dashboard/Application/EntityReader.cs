@@ -30,15 +30,15 @@ internal sealed class EntityReader(EntityShards shards)
     }
 
     /// <param name="eventsBefore">An event's number; 0 for the newest events.</param>
-    /// <param name="outboxRefusal">Why the viewer may not see dead letters; null if there is no reason.</param>
+    /// <param name="outboxRefusal">Why the viewer may not see running calls and dead letters; null if there is no reason.</param>
     /// <exception cref="ViewRefusedException">The shard does not answer.</exception>
     public async Task<EntityView> ReadAsync(ByteString key, long eventsBefore, string? outboxRefusal)
     {
         Shard shard = shards.Map.Find(key.Span);
         byte[] query = ClusterSource.FollowerRead(EntityRequests.Encode(new EntityRequest { Key = key, DetailsBefore = eventsBefore }));
         EntityDetails details = Parse(EntityDetails.Parser, await shards.AskAsync(shard, RequestKind.Read, query).ConfigureAwait(false));
-        Listing<DeadLetterRow> dead = outboxRefusal is null
-            ? (await OwedSurvey.ReadAsync(shards, [shard]).ConfigureAwait(false)).ListDeadOf(StoredText.NameOf(key.Span))
+        OwedSurvey owed = outboxRefusal is null
+            ? await OwedSurvey.ReadAsync(shards, [shard], key.ToStringUtf8()).ConfigureAwait(false)
             : new([], $"Not shown: {outboxRefusal}.");
         PendingRow[] pending = [.. details.Pending.OrderBy(item => item.Since).Select(item => RowOf(item, showsFailure: outboxRefusal is null))];
         return new EntityView(
@@ -47,7 +47,8 @@ internal sealed class EntityReader(EntityShards shards)
             details.IsPaused,
             new([.. details.Timers.OrderBy(timer => timer.Due).Select(ViewOf)], details.HasMoreTimers ? "The entity has more timers." : null),
             new(pending, details.HasMorePending ? "The entity owes more." : null),
-            dead,
+            owed.ListRunning(),
+            owed.ListDeadOf(StoredText.NameOf(key.Span)),
             [.. details.Events.Select(ViewOf)],
             details.HasOlderEvents);
     }

@@ -1,3 +1,4 @@
+using System.Text;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Outbox;
@@ -6,7 +7,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Http.Dashboard.Application;
 
-/// <summary>The queues and dead letters of some shards of the entities, as <c>actorphysics outbox</c> reads them.</summary>
+/// <summary>The queues, running calls and dead letters of some shards of the entities, as <c>actorphysics outbox</c> reads them.</summary>
 /// <param name="gap">Why a shard is missing; null if none is.</param>
 internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
 {
@@ -15,9 +16,10 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
 
     private IEnumerable<DeadEffect> Dead => pages.SelectMany(page => page.Dead).OrderByDescending(dead => dead.GivenUpAt);
 
-    public static async Task<OwedSurvey> ReadAsync(EntityShards shards, IEnumerable<Shard> chosen)
+    /// <param name="owner">The key of the entity whose running calls are wanted; empty for all.</param>
+    public static async Task<OwedSurvey> ReadAsync(EntityShards shards, IEnumerable<Shard> chosen, string owner = "")
     {
-        byte[] query = OutboxCodec.EncodeQuery(MaxReadPerShard);
+        byte[] query = OutboxCodec.EncodeQuery(MaxReadPerShard, owner);
         PeerAnswer[] answers = await Task.WhenAll(
             chosen.DistinctBy(shard => shard.Group).Select(shard => shards.AskAsync(shard, RequestKind.ReadOutbox, query))).ConfigureAwait(false);
         List<OutboxPage> pages = [];
@@ -39,6 +41,12 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
 
     public Listing<QueueRow> ListQueues() => new([.. QueueStatus.Sum(pages.SelectMany(page => page.Queues)).Select(GroupReader.RowOf)], gap);
 
+    public Listing<RunningRow> ListRunning()
+    {
+        RunningRow[] rows = [.. pages.SelectMany(page => page.Running).OrderByDescending(call => call.AgeMs).Take(MaxReadPerShard).Select(RowOf)];
+        return new(rows, gap ?? (rows.Length == MaxReadPerShard ? "There may be more. 'actorphysics outbox' lists them." : null));
+    }
+
     public Listing<DeadLetterRow> ListDead()
     {
         DeadLetterRow[] rows = [.. Dead.Take(MaxListed).Select(RowOf)];
@@ -54,6 +62,9 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
             : null;
         return new([.. Dead.Select(RowOf).Where(row => row.Owner == owner)], gap ?? cut);
     }
+
+    private static RunningRow RowOf(ListedAttempt call) => new(
+        StoredText.NameOf(Encoding.UTF8.GetBytes(call.Owner)), call.Destination, call.Request, call.Node.ToString(), call.Attempt, call.AgeMs / 1000);
 
     private static DeadLetterRow RowOf(DeadEffect dead) => new(
         dead.Effect.Id.ToString(),

@@ -11,6 +11,7 @@ interface ApplicationView {
   requests: RequestRow[];
   busiest: Listing<BusyRow>;
   destinations: Listing<QueueRow>;
+  running: Listing<RunningRow>;
   deadLetters: Listing<DeadLetterRow>;
   consumers: ConsumerRow[];
   setAside: SetAsideRow[];
@@ -27,6 +28,7 @@ interface CallFigures {
 interface CallSummary { rate: number; figures: CallFigures }
 interface RequestRow { type: string; request: string; summary: CallSummary; calls: number[] }
 interface BusyRow { entity: EntityName; calls: number }
+interface RunningRow { owner: EntityName; destination: string; request: string; node: string; attempt: number; ageSeconds: number }
 interface DeadLetterRow { id: string; owner: EntityName | null; queue: string; attempts: number; givenUpAtMs: number; reason: string }
 interface SetAsideRow { entity: EntityName; description: string }
 
@@ -55,6 +57,7 @@ interface EntityView {
   isPaused: boolean;
   timers: Listing<TimerView>;
   pending: Listing<PendingRow>;
+  running: Listing<RunningRow>;
   deadLetters: Listing<DeadLetterRow>;
   events: EventView[];
   hasOlderEvents: boolean;

@@ -1,7 +1,7 @@
 // The first page of a cluster with entities: their calls, and what they owe.
 import { barChart, lineChart, sparkline } from "./chart.js";
 import { html, render } from "./dom.js";
-import { className, deadLetterTable, entityLink, entityWithType, listing, queueName } from "./entity-widgets.js";
+import { className, deadLetterTable, entityLink, entityWithType, listing, queueName, runningTable } from "./entity-widgets.js";
 import { duration, plain } from "./text.js";
 import { badge, count, detailed, latency, linkToView, note, number, route, size, table, tile } from "./widgets.js";
 
@@ -34,7 +34,8 @@ export function showApplication(cluster, application) {
   showCharts(application);
   render("requests", application.requests.length ? requestTable(application.requests) : note("No entity was called in the last five minutes."));
   render("busiest", ...listing(application.busiest, "No entity stands out.", busiestTable));
-  render("destinations", ...listing(application.destinations, "Nothing is owed.", destinationTable));
+  render("destinations", ...listing(application.destinations, "Nothing is owed.", rows => destinationTable(rows, application.running.rows)));
+  render("running", ...listing(application.running, "None is running.", runningTable));
   render("event-consumers", application.consumers.length ? consumerTable(application.consumers) : note("No process reports one."));
   render("dead-letters", ...listing(application.deadLetters, "There are none.", deadLetterTable));
 }
@@ -121,12 +122,12 @@ const busiestTable = rows => table(["Entity", "Share"], ["Calls, at least"], row
   number(row.calls),
 ]));
 
-/** @param {QueueRow[]} rows */
-const destinationTable = rows => table(["Destination", "State"], ["Pending", "Oldest", "Dead letters"], rows.map(queue => [
+/** Where calls run, an age is no warning by itself. @param {QueueRow[]} rows @param {RunningRow[]} running */
+const destinationTable = (rows, running) => table(["Destination", "State"], ["Pending", "Oldest", "Dead letters"], rows.map(queue => [
   queueName(queue.name),
   queue.isPaused ? badge("warning", "paused") : "running",
   number(queue.pending),
-  queue.ageSeconds === null ? "–" : delay(queue.ageSeconds),
+  queue.ageSeconds === null ? "–" : (running.some(call => call.destination === queue.name) ? duration : delay)(queue.ageSeconds),
   trouble(queue.dead, "bad"),
 ]));
 

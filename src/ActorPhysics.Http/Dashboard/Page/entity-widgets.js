@@ -1,7 +1,7 @@
 // What the views about entities share.
 /** @import { Child } from "./dom.js" */
 import { html } from "./dom.js";
-import { moment, plain } from "./text.js";
+import { duration, moment, plain } from "./text.js";
 import { detailed, linkToView, note, number, table } from "./widgets.js";
 
 const QUEUE_NAMES = new Map([["$timers", "Timers"], ["$entity", "Messages between entities"]]);
@@ -22,6 +22,15 @@ export const entityWithType = entity => detailed(entityLink(entity), entity.type
 export function listing({ rows, note: remark }, ifEmpty, draw) {
   return rows.length ? [draw(rows), remark && note(remark)] : [note(remark ?? ifEmpty)];
 }
+
+/** @param {RunningRow[]} rows */
+export const runningTable = rows => table(["Entity", "Request", "Node"], ["Attempt", "Age"], rows.map(call => [
+  entityWithType(call.owner),
+  detailed(className(call.request), call.destination),
+  call.node,
+  number(call.attempt),
+  duration(call.ageSeconds),
+]));
 
 /** @param {DeadLetterRow[]} rows */
 export const deadLetterTable = rows => table(["Entity", "Destination", "Reason"], ["Attempts", "Given up"], rows.map(row => [

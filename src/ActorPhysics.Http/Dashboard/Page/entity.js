@@ -1,7 +1,7 @@
 // One entity: its state, timers, owed work and events.
 /** @import { Child } from "./dom.js" */
 import { html, render } from "./dom.js";
-import { className, deadLetterTable, entityWithType, listing, queueName } from "./entity-widgets.js";
+import { className, deadLetterTable, entityWithType, listing, queueName, runningTable } from "./entity-widgets.js";
 import { duration, jsonBlock, moment, plain } from "./text.js";
 import { badge, count, detailed, linkTo, linkToView, note, number, route, size, table } from "./widgets.js";
 
@@ -14,7 +14,7 @@ export function showEntity(entity) {
     plain(route().get("id") ?? ""));
   if (typeof entity === "string") {
     render("entity-note", note(entity));
-    ["state", "timers", "pending", "own-dead-letters", "events"].forEach(part => render(part));
+    ["state", "timers", "pending", "own-running", "own-dead-letters", "events"].forEach(part => render(part));
     return;
   }
 
@@ -22,6 +22,7 @@ export function showEntity(entity) {
   render("state", ...entity.state ? stateOf(entity.state, entity.group) : [note("This entity does not exist, or has been deleted.")]);
   render("timers", ...listing(entity.timers, "It has no timers.", timerTable));
   render("pending", ...listing(entity.pending, "It owes nothing.", pendingTable));
+  render("own-running", ...listing(entity.running, "None is running.", runningTable));
   render("own-dead-letters", ...listing(entity.deadLetters, "It has none.", deadLetterTable));
   render("events",
     entity.events.length ? eventTable(entity.events) : note("It has no events."),
