@@ -1,6 +1,9 @@
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
+using Akka.Actor;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Akka.Testing.Tests;
 
@@ -44,13 +47,14 @@ public sealed class HungCallTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_call_with_time_left_still_runs_after_the_advance(bool isLogged)
+    public async Task A_call_with_time_left_still_runs_after_the_advance_and_is_no_sign_of_ill_health(bool isLogged)
     {
         var reply = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using DiaryApp app = await StartAsync(Policy(isLogged), reply.Task.WaitAsync);
         await app["anna"].AskAsync(new Pay());
 
         Assert.Empty(await AdvanceAsync(app, 9 * Minute));
+        Assert.Equal("healthy", Health.OfNode(await app.Services.GetRequiredService<ActorSystem>().GetActorPhysics().GetStatusAsync()).ToString());
         reply.SetResult("receipt");
 
         Assert.Empty(await app.WaitAsync());
@@ -79,18 +83,14 @@ public sealed class HungCallTests
         Assert.Equal([new Entry("receipt", start)], await app.EntriesAsync("anna"));
     }
 
-    [Theory]
-    [InlineData(false, "raise HttpClient.Timeout")]
-    [InlineData(true, "raise its AttemptTimeout")]
-    public async Task The_time_limit_of_an_HTTP_client_is_named_with_the_entity(bool isOfHandler, string advice)
+    [Fact]
+    public async Task The_time_limit_of_an_HTTP_client_is_named_with_the_entity()
     {
         using var http = new HttpClient(new SilentHandler()) { Timeout = TimeSpan.FromMilliseconds(1) };
-        await using DiaryApp app = await DiaryApp.StartAsync(cancellation => isOfHandler
-            ? throw new AggregateException(new Polly.Timeout.TimeoutRejectedException())
-            : http.GetStringAsync(new Uri("http://localhost/"), cancellation));
+        await using DiaryApp app = await DiaryApp.StartAsync(cancellation => http.GetStringAsync(new Uri("http://localhost/"), cancellation));
         await app["anna"].AskAsync(new Pay());
 
-        Assert.Matches($"diary/anna.*{advice}", Assert.Single(await app.WaitAsync(allowFailures: true)).ToString());
+        Assert.Matches("diary/anna.*raise HttpClient.Timeout", Assert.Single(await app.WaitAsync(allowFailures: true)).ToString());
     }
 
     private static DestinationPolicy Policy(bool isLogged) => new() { Timeout = 10 * Minute, LogsAttempts = isLogged };

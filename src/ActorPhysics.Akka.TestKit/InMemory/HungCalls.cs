@@ -18,7 +18,7 @@ internal sealed class HungCalls(TimeProvider clock, HangLimit? configured)
     // How often one entity's calls to one destination were found hanging since one of them ended by itself.
     private readonly ConcurrentDictionary<string, int> _hangs = new(StringComparer.Ordinal);
 
-    /// <inheritdoc cref="ActorPhysics.Effects.EffectCarrier.Watch"/>
+    /// <summary>Call it in the flow of an attempt that begins, and dispose of the result when that ends.</summary>
     public IDisposable Watch(EffectDelivery delivery, CancellationTokenSource limit, TimeSpan timeout)
     {
         // The clock stops at whole milliseconds.

@@ -17,7 +17,8 @@ internal static class TypeReports
         var report = new TypeReport();
         foreach (QueueRow queue in tables.Queues.Rows)
         {
-            AddFailures(report, query, ReadWaiting(tables, queue.Name));
+            AddFailures(report, query, ReadHeads(tables, queue.Name, LaneState.Waiting));
+            AddFailures(report, query, ReadHeads(tables, queue.Name, LaneState.Running));
         }
 
         AddFailures(report, query, ReadDead(tables));
@@ -60,9 +61,9 @@ internal static class TypeReports
             key.StartsWith(query.Prefix.Span) && (query.Id.IsEmpty || key[query.Prefix.Length..].SequenceEqual(query.Id.Span));
     }
 
-    private static IEnumerable<(FailureRow, int)> ReadWaiting(EntityTables tables, string queue)
+    private static IEnumerable<(FailureRow, int)> ReadHeads(EntityTables tables, string queue, LaneState state)
     {
-        StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, LaneState.Waiting), OwedKeys.IndexEnd(queue, LaneState.Waiting));
+        StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, state), OwedKeys.IndexEnd(queue, state));
         while (row.MoveNext())
         {
             OwedItem item = tables.Lanes.Find(OwedKeys.LaneOfIndex(row.Key))!.Head;

@@ -61,6 +61,8 @@ internal sealed class TestShard : INodeCapacity
 
     public long MaxStateBytes => long.MaxValue;
 
+    public ShardCalls Calls => new(Machine.Tables, Scheduler.ClaimsOf, DestinationPolicies.Uniform(Policy), new NodeId(1), new LogTime(Now));
+
     private Scheduler Scheduler => _scheduler ??= new Scheduler(new DestinationPolicies(_ => Policy, () => 1), randomSeed: 1);
 
     public static Send Message(string to, string name = "Note") =>

@@ -1,0 +1,88 @@
+using System.Text.Json.Nodes;
+using ActorPhysics.Entities;
+using ActorPhysics.Testing;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Polly.Timeout;
+
+namespace ActorPhysics.Hosts.Tests.Dashboard;
+
+[Trait(TestLevel.Name, TestLevel.Gate)]
+public sealed class RunningCallTests
+{
+    [Theory]
+    [BothHosts]
+    public async Task The_command_line_and_the_dashboard_show_running_calls_and_the_time_limit_that_one_has_met(Host host)
+    {
+        const string Settings = "effects { timeout = 30 m, policies = [ { name = plain, logs-attempts = off } ] }";
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int running = 0;
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, Settings)
+        {
+            Machines = (_, machines) => machines.AddEntity<Film>("film"),
+            Effects = (_, effects) => effects.AddService<Render>("plain", RenderAsync).AddService<Render>("logged", RenderAsync),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await using WebApplication site = await StartDashboardAsync(cluster);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri(site.Urls.Single()) };
+        string[] ids = ["logged", "plain"];
+        await Task.WhenAll(ids.Select(id => cluster.EntitiesOf(1).Get<Film>(id).AskAsync(new Render())));
+        await HostCluster.UntilAsync(() => Task.FromResult(Volatile.Read(ref running) == ids.Length));
+
+        JsonArray listed = JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["running"]!.AsArray();
+        Assert.Equal(
+            ["film/logged 1 2", "film/plain 1 2"],
+            listed.Select(call => $"{call!["owner"]} {call["node"]} {call["attempt"]}").Order(StringComparer.Ordinal));
+        await HostCluster.UntilAsync(async () => (await ReadRunningAsync("application.json"))?.Count == ids.Length);
+        foreach (string id in ids)
+        {
+            string shown = await cluster.SucceedsAsync("entities", "show", "film", id);
+            Assert.Matches($@"running:\s+Render from film/{id} to {id}, attempt 2 on n1 for \d+ s\s+failing:\s+film/{id}.*AttemptTimeout", shown);
+            await HostCluster.UntilAsync(async () => await ReadRunningAsync($"entity.json?type=film&id={id}") is [{ } call]
+                && $"{call["destination"]} {call["node"]} {call["attempt"]}" == $"{id} n1 2");
+        }
+
+        release.SetResult();
+        await HostCluster.UntilAsync(async () => !(await cluster.SucceedsAsync("outbox")).Contains("running", StringComparison.Ordinal));
+
+        Task RenderAsync(Render render, CallAttempt call)
+        {
+            if (call.Number == 1)
+            {
+                throw new AggregateException(new TimeoutRejectedException());
+            }
+
+            Interlocked.Increment(ref running);
+            return release.Task.WaitAsync(call.Cancellation);
+        }
+
+        async Task<JsonArray?> ReadRunningAsync(string view)
+        {
+            using HttpResponseMessage response = await http.GetAsync($"/dashboard/{view}");
+            return response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsStringAsync())!["running"]!["rows"]!.AsArray() : null;
+        }
+    }
+
+    private static async Task<WebApplication> StartDashboardAsync(HostCluster cluster)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.Services.AddSingleton(cluster.MonitoredOf(1));
+        builder.Services.AddAuthorizationBuilder().AddPolicy("all", policy => policy.RequireAssertion(_ => true));
+        WebApplication app = builder.Build();
+        app.Urls.Add("http://127.0.0.1:0");
+        app.MapActorPhysicsDashboard("/dashboard").ShowEntitiesTo("all");
+        await app.StartAsync(CancellationToken.None);
+        return app;
+    }
+
+    public sealed record Render;
+
+    public sealed class FilmState;
+
+    public sealed class Film : Entity<FilmState>
+    {
+        public void Handle(Render render) => Call(Id, render);
+    }
+}
