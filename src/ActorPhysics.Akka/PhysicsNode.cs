@@ -103,6 +103,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _archive = ArchiveWatch.IsWanted(Settings.Options) ? new ArchiveHost(Settings.Options, data, Client, WithArchiveWatchAsync) : null;
         _ = CloseClientAsync();
         _ = NodeExit.Of(system).FailAfterAsync(_ended.Task, "the node's actor has stopped");
+        CoordinatedShutdown.Get(system).AddTask(CallDrainPhase.Of(system), "drain-calls", DrainCallsAsync);
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
         CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
         if (system.Settings.HasCluster)
@@ -358,6 +359,19 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     internal GroupSetting SettingOf(string name) => Settings.Groups.FirstOrDefault(group => group.Name == name)
         ?? throw new PhysicsConfigurationException($"actorphysics.groups has no group '{name}'; it has: {string.Join(", ", Settings.Groups.Select(group => group.Name))}");
+
+    private async Task<Done> DrainCallsAsync()
+    {
+        // A member that was downed can store nothing, and its singletons must stop at once.
+        bool isDowned = CoordinatedShutdown.Get(_system).ShutdownReason is CoordinatedShutdown.ClusterDowningReason;
+        if (Started.IsCompletedSuccessfully && StorageFailure is null && !isDowned)
+        {
+            Task drain = AskCoreAsync<Task>((core, answer) => answer(core.DrainCallsAsync()), Nearby).Unwrap();
+            await Task.WhenAny(drain, _ended.Task).ConfigureAwait(false);
+        }
+
+        return Done.Instance;
+    }
 
     private async Task<Done> HandOverAsync()
     {

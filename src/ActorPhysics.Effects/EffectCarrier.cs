@@ -111,7 +111,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         }
 
         // The deliverer's token has no timer of its own: a callback that throws on a timer's thread ends the process.
-        var cancellation = new CancellationTokenSource();
+        var cancellation = CancellationTokenSource.CreateLinkedTokenSource(delivery.Call?.Aborted ?? CancellationToken.None);
         DeliveryResult result;
         try
         {
@@ -124,6 +124,10 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
             _ = _runs.KeepSuccessAsync(run);
             _ = cancellation.CancelAsync();
             return DeliveryResult.TimedOut($"no answer within {patience}");
+        }
+        catch (OperationCanceledException) when (delivery.Call?.AbortReason is { } reason)
+        {
+            result = DeliveryResult.Failed(reason);
         }
         catch (Exception fault)
         {

@@ -55,6 +55,8 @@ internal sealed class EntityRuntime : IEntityRuntime
         _absent = new AbsentConsumers(node, this, _consumers);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
         Deliverer = new EntityDeliverer(caller, Types);
+        Attempts = new AttemptRunner(node, client);
+        Drain = new CallDrain(node, this);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };
@@ -79,6 +81,10 @@ internal sealed class EntityRuntime : IEntityRuntime
     public ClaimClient Claims { get; }
     public CrashGuard Crashes { get; }
     public EntityDeliverer Deliverer { get; }
+    public AttemptRunner Attempts { get; }
+    public CallDrain Drain { get; }
+
+    public bool DeclinesLeaders => Drain.DeclinesLeaders;
 
     public EntityTypes Types { get; }
     public StateCache States { get; }
@@ -106,7 +112,12 @@ internal sealed class EntityRuntime : IEntityRuntime
     }
 
     /// <summary>Has the shard's scheduler read the time of day now, and not only within a second.</summary>
-    public void WakeScheduler(ReplicaActor replica) => (_schedulers.TryGetValue(replica, out ShardScheduler? scheduler) ? scheduler : null)?.Post();
+    public void WakeScheduler(ReplicaActor replica) => SchedulerOf(replica)?.Post();
+
+    /// <summary>Null unless the replica is a shard's.</summary>
+    public ShardScheduler? SchedulerOf(ReplicaActor replica) => _schedulers.TryGetValue(replica, out ShardScheduler? scheduler) ? scheduler : null;
+
+    public Task DrainCallsAsync() => Drain.RunAsync();
 
     public IShardCalls CallsOf(ReplicaActor replica) => new ShardCalls(
         replica.Machine<EntityMachine>().Tables,
@@ -122,6 +133,9 @@ internal sealed class EntityRuntime : IEntityRuntime
         NodeActivity activity = Caller.Meter?.Recent.Read() ?? new NodeActivity();
         activity.Consumers.Add(_consumers.Read());
         activity.SetAside.Add(CrashReports.RowsOf(Crashes.Evidence));
+        activity.Incarnation = _node.Local.Run.Value;
+        activity.OpenAttempts = (uint)Drain.OpenAttempts;
+        activity.IsStopping = Drain.HasBegun;
         return EntityRequests.Encode(activity);
     }
 

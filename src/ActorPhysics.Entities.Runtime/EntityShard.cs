@@ -47,6 +47,11 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
                 : ReplicaRequests.LeaderKnownTo(replica);
         }
 
+        if (call.HasAttemptReports)
+        {
+            return ReportHandler.Accept(this, group, call, token);
+        }
+
         Activation? activation = _activations.GetValueOrDefault(call.Key);
         if (call.Release is { } hold)
         {

@@ -104,7 +104,7 @@ public abstract class Entity
 
     /// <summary>
     /// Lets no further attempt at the named call begin. Its answer still comes, and says whether it may have been carried out. Nothing happens if the
-    /// call has ended.
+    /// call has ended. A running attempt is awaited, and its <see cref="CallAttempt.Cancellation"/> fires.
     /// </summary>
     protected void CancelCall(string name) => Context.CancelCall(Names.Require(name, "call's name"));
 }

@@ -257,6 +257,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
             actorphysics {
               groups = [ { id = 1, name = main, members = [{{founders}}] }, { id = 2, name = config, machine = config, members = [{{founders}}] } ]
               config { group = 2, report-interval = 200 ms }
+              effects.drain-timeout = 0 s
               {{SteadyLeader.Settings}}
               {{own}}
               {{settings}}

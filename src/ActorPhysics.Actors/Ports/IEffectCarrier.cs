@@ -72,6 +72,9 @@ internal interface IRunningCall
     /// <summary>Fires when any deliverer should stop, because its node stops or is cut off.</summary>
     CancellationToken Aborted { get; }
 
+    /// <summary>Null unless it was aborted.</summary>
+    string? AbortReason { get; }
+
     /// <summary>Whether the deliverer was told that the entity has cancelled the call.</summary>
     bool WasInterrupted { get; }
 }

@@ -32,6 +32,7 @@ internal static class InMemorySettings
           store.dir = null
           persistence { journal = "{{Journal}}", snapshots = "{{Snapshots}}" }
           snapshots.stop-timeout = 0 s
+          effects.drain-timeout = 0 s
 
           # These shorten the first election of each group. A sole voter cannot lose its office, however busy the machine is.
           protocol { heartbeat-interval = 10 ms, election-timeout.min = 30 ms, election-timeout.max = 40 ms, lease.duration = 20 ms }
@@ -68,6 +69,7 @@ internal static class InMemorySettings
         options.RestoreFrom = "";
         options.RestoreTo = "";
         options.RestoreHeld = false;
+        options.DrainSeconds = 0;
         options.Archive = null;
         options.Tls = null;
         options.NeedsRemoteTls = false;

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -20,6 +21,21 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 
     /// <summary>What this leader knows of the failed attempts at a call; null if nothing.</summary>
     public Func<OwedItem, FailedAttempts?> FailuresOf { get; init; } = static _ => null;
+
+    /// <summary>Whether the shard's version can store attempts and checkpoints.</summary>
+    public bool CanLogAttempts { get; init; }
+
+    /// <summary>Whether the node stops, so that no call begins.</summary>
+    public bool IsDraining { get; init; }
+
+    /// <summary>Returns a record with a new id, and with what it says of this process and this leader.</summary>
+    public Func<LoggedAttempt> NewRecord { get; init; } = static () => new LoggedAttempt();
+
+    /// <summary>What is known of the process of an attempt that has been silent since a time.</summary>
+    public Func<LoggedAttempt, MonotonicTime, Presence> PresenceOf { get; init; } = static (_, _) => Presence.Unknown;
+
+    /// <summary>Tells an attempt that its call is ending, if it runs in this process.</summary>
+    public Action<LoggedAttempt> Interrupt { get; init; } = static _ => { };
 }
 
 /// <param name="IsWhole">Whether the history has every attempt of this cluster.</param>
@@ -57,7 +73,23 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     public FailedAttempts? Failures => view.FailuresOf(Item);
 
     /// <summary>Whether a failure gives the item up.</summary>
-    public bool IsLast => Item.Attempts + 1 >= policy.MostAttempts;
+    public bool IsLast => Item.IsAtMostOnce || Item.Attempts + 1 >= policy.MostAttempts;
+
+    /// <summary>Whether this is a call that gets one attempt at most, and may have had it.</summary>
+    public bool WouldBeSecond => Item.IsAtMostOnce
+        ? Item.Attempts > 0
+        : policy.MostAttempts == 1 && !OwedQueues.IsOfEntities(Item.Queue) && (Item.Attempts > 0 || !_isOwnLane);
+
+    /// <summary>Null for a timer or a message, and for an attempt that reaches nobody.</summary>
+    public LoggedAttempt? Record { get; private set; } = row.Head.Running;
+
+    /// <summary>Whether it begins only once its <see cref="Record"/> is committed.</summary>
+    public bool IsLogged => Record is { Serial: > 0 };
+
+    public bool CanSaveCheckpoints => view.CanLogAttempts;
+
+    /// <summary>Null unless this process makes it at another system.</summary>
+    public RunningCall? Call { get; set; }
 
     public AttemptStage Stage { get; set; }
 
@@ -66,6 +98,20 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     /// <summary>The scheduler has passed over a row of its lane meanwhile, and must come back to that.</summary>
     public bool WasPassed { get; set; }
+
+    public void CreateRecord()
+    {
+        ulong timeIsUp = BeganAt.UnixMilliseconds + (ulong)policy.Timeout.TotalMilliseconds;
+        Record = view.NewRecord();
+        Record.Number = Item.Attempts + 1;
+        Record.Serial = view.CanLogAttempts && (policy.LogsAttempts || Item.IsAtMostOnce) ? Item.Starts + 1 : 0;
+        Record.StartedAt = BeganAt.UnixMilliseconds;
+        Record.Deadline = Item.Deadline == 0 ? timeIsUp : Math.Min(timeIsUp, Item.Deadline);
+        Record.IsLast = IsLast;
+    }
+
+    /// <summary>A start, a heartbeat or a checkpoint.</summary>
+    public Settlement ToSettlement(SettlementKind kind) => new() { Kind = kind, Lane = lane, Number = Item.Number, Attempt = Record };
 }
 
 internal enum AttemptStage
@@ -75,6 +121,12 @@ internal enum AttemptStage
 
     /// <summary>Its handler takes long, so it has given its slot back.</summary>
     Slow,
+
+    /// <summary>It holds a slot, and waits for its start to be logged.</summary>
+    Starting,
+
+    /// <summary>Its start is committed. From here on the scheduler knows it only from the store, as it does those of former leaders.</summary>
+    Started,
     Ended,
 }
 
@@ -83,6 +135,12 @@ internal sealed record AttemptResult(Settlement Settlement, DeliveryOutcome Outc
 {
     /// <summary>The least pause before the next attempt.</summary>
     public TimeSpan RetryAfter { get; init; }
+
+    /// <summary>Whether <see cref="RetryAfter"/> takes the place of the backoff.</summary>
+    public bool ReplacesBackoff { get; init; }
+
+    /// <summary>Null unless this is a result of <see cref="Lost"/>.</summary>
+    public string? LostBecause { get; private init; }
 
     /// <summary>Why a timer or message did not reach its entity.</summary>
     public Exception? Fault { get; init; }
@@ -98,6 +156,16 @@ internal sealed record AttemptResult(Settlement Settlement, DeliveryOutcome Outc
     public static AttemptResult Failed(string reason) => new(new Settlement { Kind = SettlementKind.Retry, Reason = reason }, DeliveryOutcome.Failed);
 
     public static AttemptResult Dead(string reason) => new(new Settlement { Kind = SettlementKind.Dead, Reason = reason }, DeliveryOutcome.Refused);
+
+    /// <summary>The end of an attempt at a call whose outcome nobody will learn.</summary>
+    public static AttemptResult Lost(Attempt attempt, string reason)
+    {
+        bool isFinal = (attempt.IsLast || attempt.Record is { IsLast: true }) && attempt.Item.Ending == Ending.None;
+        AttemptResult result = isFinal
+            ? new AttemptResult(LoggedAttempts.InDoubt(attempt.Item, reason), DeliveryOutcome.Failed)
+            : Failed(DeadLetters.Describe(attempt.Item, reason));
+        return result with { LostBecause = reason };
+    }
 
     public static AttemptResult Postponed(SettlementKind kind = SettlementKind.Retry) =>
         new(new Settlement { Kind = kind }, DeliveryOutcome.Refused) { IsPostponed = true };

@@ -19,6 +19,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private readonly Throttle _throttle = new(name, policies);
     private readonly Dictionary<ByteString, Attempt> _claims = [];
     private readonly ExpiryChecks _expiries = new();
+    private readonly AttemptWatch _logged = new();
 
     // By LaneState.
     private IndexReader[] _readers = CreateReaders(name);
@@ -29,6 +30,9 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private SlowAttempts? Slow => OwedQueues.IsOfEntities(name) ? field ??= new SlowAttempts(_throttle) : null;
 
     public IEnumerable<Attempt> Claims => _claims.Values;
+
+    /// <summary>Whether a change of leader would now lose an attempt at a call, or its result.</summary>
+    public bool HoldsCalls => !OwedQueues.IsOfEntities(name) && _claims.Count > 0;
 
     public void ReadFromStart() => _readers = CreateReaders(name);
 
@@ -43,13 +47,14 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         }
 
         Slow?.FreeSlots(view);
-        MonotonicTime wake = view.Paused.Contains(name) ? MonotonicTime.Never : Begin(view, begun);
+        bool mayBegin = OwedQueues.IsOfEntities(name) || (WatchLogged(view) && !view.IsDraining);
+        MonotonicTime wake = view.Paused.Contains(name) || !mayBegin ? MonotonicTime.Never : Begin(view, begun);
         if (Array.Exists(_readers, static reader => reader.IsPaused))
         {
             wake = MonotonicTime.Min(wake, view.Now + TimeSpan.FromMilliseconds(1));
         }
 
-        return MonotonicTime.Min(wake, Slow?.NextCheck(view) ?? MonotonicTime.Never);
+        return MonotonicTime.Min(wake, Slow?.NextCheck(view) ?? _logged.NextCheck);
     }
 
     public void End(Attempt attempt, DeliveryOutcome outcome, MonotonicTime now)
@@ -69,11 +74,37 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         _unsettled++;
     }
 
+    /// <inheritdoc cref="Scheduler.Hear"/>
+    public void Hear(Settlement report, bool isOver, MonotonicTime now)
+    {
+        if (!isOver)
+        {
+            _logged.Hear(report.Lane, report.Attempt, now);
+        }
+        else if (_logged.Remove(report.Lane, report.Attempt))
+        {
+            bool hasFailed = report is { Kind: SettlementKind.Retry } or { Answer.HasFailure: true };
+            _throttle.Note(hasFailed ? DeliveryOutcome.Failed : DeliveryOutcome.Delivered);
+        }
+    }
+
     /// <summary>The attempt's settlement is applied.</summary>
     public void Release(EntityTables tables, Attempt attempt)
     {
         _unsettled--;
         _claims.Remove(attempt.Lane);
+        if (attempt.Stage == AttemptStage.Starting)
+        {
+            _throttle.Release();
+            bool isStarted = attempt.Record!.Equals(tables.Lanes.Find(attempt.Lane.Span)?.Head.Running);
+            attempt.Stage = isStarted ? AttemptStage.Started : AttemptStage.Ended;
+            attempt.WasPassed |= !isStarted;
+        }
+        else if (attempt.IsLogged)
+        {
+            _logged.Remove(attempt.Lane, attempt.Record!);
+        }
+
         if (attempt.WasPassed && tables.Lanes.Find(attempt.Lane.Span) is { } lane)
         {
             _readers[(int)lane.State].GoBackTo(OwedKeys.Index(attempt.Lane.Span, lane));
@@ -81,7 +112,24 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     }
 
     private static IndexReader[] CreateReaders(string queue) =>
-        [new(queue, LaneState.Ready), new(queue, LaneState.Waiting), new(queue, LaneState.Ending)];
+        [new(queue, LaneState.Ready), new(queue, LaneState.Waiting), new(queue, LaneState.Ending), new(queue, LaneState.Running)];
+
+    /// <summary>Gives up the attempts that are lost, and returns whether all that run are counted.</summary>
+    private bool WatchLogged(ShardView view)
+    {
+        IndexReader running = _readers[(int)LaneState.Running];
+        _logged.Read(view, running);
+        foreach ((ByteString lane, LaneRow row, string reason) in _logged.FindLost(view))
+        {
+            var lost = new Attempt(lane, row, _throttle.Policy, view);
+            if (_claims.TryAdd(lane, lost))
+            {
+                EndWithoutSlot(lost, AttemptResult.Lost(lost, reason));
+            }
+        }
+
+        return !running.IsPaused;
+    }
 
     private MonotonicTime Begin(ShardView view, List<Attempt> begun)
     {
@@ -91,7 +139,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
             slots = name == OwedQueues.Timers ? view.Pressure.SlotsOfTimers(slots) : view.Pressure.SlotsOfMessages(slots);
         }
 
-        while (_unsettled < MaxUnsettled && _throttle.InFlight < slots)
+        while (_unsettled < MaxUnsettled && _throttle.InFlight + _logged.Count < slots)
         {
             if (PeekInTurn(view) is not var (attempt, state))
             {
@@ -114,9 +162,32 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
             _throttle.Begin(view.Now);
             begun.Add(attempt);
             Slow?.Begin(attempt);
+            if (!OwedQueues.IsOfEntities(name))
+            {
+                BeginCall(attempt);
+            }
         }
 
         return MonotonicTime.Never;
+    }
+
+    private void BeginCall(Attempt attempt)
+    {
+        attempt.CreateRecord();
+        if (attempt.IsLogged)
+        {
+            attempt.Stage = AttemptStage.Starting;
+            _unsettled++;
+        }
+    }
+
+    private static void InterruptIfEnding(ShardView view, Attempt claim)
+    {
+        OwedItem? head = view.Tables.Lanes.Find(claim.Lane.Span)?.Head;
+        if (claim.Record is { } record && head is { Ending: not Ending.None } && head.Number == claim.Item.Number)
+        {
+            view.Interrupt(record);
+        }
     }
 
     private AttemptResult? ShortcutOf(ShardView view, Attempt attempt) =>
@@ -150,6 +221,10 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
             if (_claims.TryGetValue(lane, out Attempt? claim))
             {
                 claim.WasPassed = true;
+                if (state == LaneState.Ending)
+                {
+                    InterruptIfEnding(view, claim);
+                }
             }
             else if (view.Tables.Lanes.Find(lane.Span) is { } row && row.State == state && row.Rank == rank)
             {

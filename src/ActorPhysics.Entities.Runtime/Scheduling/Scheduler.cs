@@ -29,7 +29,16 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
     /// <summary>The attempts of a queue whose settlements are not applied yet.</summary>
     public IEnumerable<Attempt> ClaimsOf(string queue) => _queues.GetValueOrDefault(queue)?.Claims ?? [];
 
-    /// <summary>Adds the attempts that begin now, and returns when to be called again if nothing happens before.</summary>
+    /// <summary>Hears of each attempt that the scheduler gives up.</summary>
+    public Action<Attempt, AttemptResult>? OnLost { get; init; }
+
+    /// <inheritdoc cref="QueueScheduler.HoldsCalls"/>
+    public bool HoldsCalls => _queues.Values.Any(queue => queue.HoldsCalls);
+
+    /// <summary>
+    /// Adds the attempts that begin now, and returns when to be called again if nothing happens before. A logged attempt must wait until its stage
+    /// is <see cref="AttemptStage.Started"/>.
+    /// </summary>
     public MonotonicTime Plan(ShardView view, List<Attempt> begun)
     {
         if (view.Tables != _tables)
@@ -42,6 +51,7 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
             }
         }
 
+        int first = begun.Count;
         MonotonicTime wake = MonotonicTime.Never;
         foreach (QueueRow row in view.Tables.Queues.Rows)
         {
@@ -59,17 +69,45 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
             wake = MonotonicTime.Min(wake, queue.Plan(view, begun));
         }
 
+        for (int i = first; i < begun.Count; i++)
+        {
+            if (begun[i].IsLogged)
+            {
+                _ended.Add((begun[i], begun[i].ToSettlement(SettlementKind.Start)));
+            }
+        }
+
         return wake;
+    }
+
+    /// <summary>The process of a logged attempt has reported, and the shard has applied what the report changes.</summary>
+    public void Hear(Settlement report, bool isOver, MonotonicTime now)
+    {
+        foreach (QueueScheduler queue in _queues.Values)
+        {
+            queue.Hear(report, isOver, now);
+        }
     }
 
     public void End(Attempt attempt, AttemptResult result, MonotonicTime now, LogTime time)
     {
         _queues[attempt.Item.Queue].End(attempt, result.Outcome, now);
+        _ended.Add((attempt, Complete(attempt, result, time)));
+        if (result.LostBecause is not null)
+        {
+            OnLost?.Invoke(attempt, result);
+        }
+    }
 
+    /// <summary>The settlement of a result. It may be called after the term.</summary>
+    public Settlement Complete(Attempt attempt, AttemptResult result, LogTime time)
+    {
         Settlement settlement = result.Settlement;
         settlement.Lane = attempt.Lane;
         settlement.Number = attempt.Item.Number;
-        settlement.Attempts = attempt.Item.Attempts + (result.IsPostponed || attempt.Item.Ending != Ending.None ? 0u : 1u);
+        settlement.Attempts = attempt.Item.Attempts + (result.IsPostponed || attempt is { IsLogged: false, Item.Ending: not Ending.None } ? 0u : 1u);
+        settlement.Attempt = attempt.IsLogged ? attempt.Record : null;
+        settlement.IsFenced &= attempt.IsLogged;
         if (settlement.Kind == SettlementKind.Retry)
         {
             // The shard keeps the last reason, so the log needs each only once. That of an erased entity must not reach it.
@@ -78,7 +116,7 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
             settlement.RetryAt = time.UnixMilliseconds + (ulong)Math.Ceiling(PauseAfter(attempt, result, time).TotalMilliseconds);
         }
 
-        _ended.Add((attempt, settlement));
+        return settlement;
     }
 
     /// <summary>The next command for the shard; null while one is under way, or nothing has ended. <see cref="OnSettled"/> must follow.</summary>
@@ -126,6 +164,11 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
     /// <summary>A postponed item has no count of failures, so its pause grows with its age.</summary>
     private TimeSpan PauseAfter(Attempt attempt, AttemptResult result, LogTime time)
     {
+        if (result.ReplacesBackoff)
+        {
+            return result.RetryAfter > attempt.Policy.MinBackoff ? result.RetryAfter : attempt.Policy.MinBackoff;
+        }
+
         if (!result.IsPostponed)
         {
             return attempt.Policy.PauseAfter(attempt.Item.Attempts + 1, result.RetryAfter, _random);

@@ -36,6 +36,9 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         bool isWhole = earlier?.IsWhole ?? item.Attempts == 0;
         bool isSetAside = false;
 
+        // A logged attempt may outlive the replica.
+        bool keepsErrors = replica.Engine.State.MachineVersion >= EntityRequests.EventsVersion;
+
         TimeSpan timeout = runtime.Caller.AllowBreakpoints(attempt.Policy.Timeout);
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
         EffectDelivery delivery = call.ToDelivery(Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1)) with
@@ -45,6 +48,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             Timeout = untilDeadline < timeout ? untilDeadline : timeout,
             Trace = item.Call.Message.Context.ToTrace(),
             Guard = GuardAsync,
+            Call = attempt.Call,
         };
 
         // The deliverer's task inherits the values.
@@ -57,8 +61,9 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
                 return;
             }
 
-            result = replica.Engine.State.MachineVersion >= EntityRequests.EventsVersion ? result : result with { Error = null };
+            result = keepsErrors ? result : result with { Error = null };
             AttemptResult end = ResultOf(attempt, call, result);
+            end.Settlement.IsFenced = result.Outcome == DeliveryOutcome.Fenced;
             if (end.Settlement.Kind == SettlementKind.Retry && call.WantsAnswer)
             {
                 bool isTurnedAway = result.Status is { } status
@@ -92,9 +97,12 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
     private static AttemptResult ResultOf(Attempt attempt, OutgoingCall call, DeliveryResult result)
     {
         string reason = result.Outcome == DeliveryOutcome.Delivered ? "" : DeadLetters.Describe(attempt.Item, result.Reason);
-        if (result.Outcome is DeliveryOutcome.Failed or DeliveryOutcome.Fenced && !attempt.IsLast)
+
+        // A call that is ending gets the answer of a cancellation. A stop gives up no call that the next leader would have repeated.
+        bool staysPending = !attempt.IsLast || attempt is { Call.WasInterrupted: true } or { IsLogged: false, Call.AbortReason: not null };
+        if (result.Outcome is DeliveryOutcome.Failed or DeliveryOutcome.Fenced && staysPending)
         {
-            return AttemptResult.Failed(reason) with { RetryAfter = result.RetryAfter };
+            return AttemptResult.Failed(reason) with { RetryAfter = result.RetryAfter, ReplacesBackoff = result.Fault is RetryLaterException };
         }
 
         if (call.WantsAnswer)

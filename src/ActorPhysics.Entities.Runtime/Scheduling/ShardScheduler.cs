@@ -7,6 +7,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -36,7 +37,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     private LeaderEpoch _lastEpoch;
 
     // What the last plan saw.
-    private (EntityTables? Tables, long Revision, PausedQueues? Paused) _seen;
+    private (EntityTables? Tables, long Revision, PausedQueues? Paused, bool CanLog, KeyOwnership? Keys) _seen;
     private TimerHandle _timer;
     private bool _isPosted;
 
@@ -48,18 +49,26 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         _ended = new(node.Loop, each => OnEnded(each.Term, each.Attempt, each.Result));
     }
 
+    /// <inheritdoc cref="QueueScheduler.HoldsCalls"/>
+    public bool HoldsCalls => _term is { Scheduler.HoldsCalls: true };
+
     /// <summary>A new leader first applies an entry of its own epoch, so that it knows every settlement of the one before.</summary>
     private bool MayDeliver =>
-        _replica is { Role: LineRole.Leader, KeepsState: true, Engine.State.Queues.AreStored: true }
+        _replica is { Role: LineRole.Leader, KeepsState: true, IsStopped: false, Engine.State.Queues.AreStored: true }
             && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
 
     private EntityMachine Machine => _replica.Machine<EntityMachine>();
+
+    private bool CanLog => _replica.Engine.State.MachineVersion >= EntityRequests.LongCallsVersion;
+
+    private bool HaveKeysMoved => !ReferenceEquals(_replica.Ownership, _seen.Keys);
 
     /// <summary>The replica applied something, or its role changed.</summary>
     public void OnReplicaMoved()
     {
         bool isNews = MayDeliver
             ? _term?.Epoch != _replica.Epoch || Machine.OwedRevision != _seen.Revision || _replica.Outbox.Paused != _seen.Paused
+                || CanLog != _seen.CanLog || HaveKeysMoved
             : _term is not null;
         if (isNews)
         {
@@ -69,6 +78,16 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     /// <inheritdoc cref="Scheduler.ClaimsOf"/>
     public IEnumerable<Attempt> ClaimsOf(string queue) => _term?.Scheduler.ClaimsOf(queue) ?? [];
+
+    /// <inheritdoc cref="Scheduler.Hear"/>
+    public void Hear(Settlement report, bool isOver)
+    {
+        _term?.Scheduler.Hear(report, isOver, _node.Loop.Now);
+        if (isOver)
+        {
+            Post();
+        }
+    }
 
     public void TimerFired(TimerHandle timer, ulong tag) => Run();
 
@@ -94,7 +113,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         _timer = default;
         if (!MayDeliver)
         {
-            _term = null;
+            EndTerm();
             _seen = default;
             return;
         }
@@ -106,15 +125,25 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         }
         catch (InvariantViolationException fault)
         {
-            _term = null;
+            EndTerm();
             _replica.Break(fault);
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             // The store holds all that matters, so a new term misses nothing.
-            _term = null;
+            EndTerm();
             _node.Failures.Report($"The scheduler of {_replica.Group}", fault.GetType().Name, fault.Message, fault);
             _timer = _node.Loop.SetTimer(_node.Loop.Now + PauseAfterFault, this, tag: 0);
+        }
+    }
+
+    private void EndTerm()
+    {
+        if (_term is { } term)
+        {
+            _term = null;
+            term.Starting.ForEach(_runtime.Attempts.Withdraw);
+            _runtime.Attempts.InterruptUnlogged(_replica.Group, static _ => true);
         }
     }
 
@@ -123,8 +152,9 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         bool mayHaveUnknownAttempts = _term is null ? _lastEpoch == _replica.Epoch : _term.Epoch == _replica.Epoch && _seen.Tables != Machine.Tables;
         if (_term?.Epoch != _replica.Epoch)
         {
+            EndTerm();
             var services = new ServiceDeliverer(_replica, _node.Writes, _runtime);
-            _term = new Term(_replica.Epoch, new Scheduler(_node.Policies, _node.Random.NextBits()), services);
+            _term = new Term(_replica.Epoch, new Scheduler(_node.Policies, _node.Random.NextBits()) { OnLost = ReportLost }, services);
             _lastEpoch = _replica.Epoch;
         }
 
@@ -144,13 +174,25 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         {
             term.IsSettled = null;
             term.Scheduler.OnSettled(tables, isApplied);
+            BeginStarted(term);
         }
 
-        _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused);
+        if (HaveKeysMoved && _replica.Ownership is { } keys)
+        {
+            _runtime.Attempts.InterruptUnlogged(_replica.Group, attempt => !keys.Owns(attempt.Owner));
+        }
+
+        _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused, CanLog, _replica.Ownership);
+        DeclareAtMostOnce(term, tables);
         var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             Pressure = _node.ClientPressure.At(_node.Loop.Now),
             FailuresOf = term.Services.FailuresOf,
+            CanLogAttempts = CanLog,
+            IsDraining = _runtime.Drain.HasBegun,
+            NewRecord = () => _runtime.Attempts.NewRecord(_replica.Group, term.Epoch),
+            PresenceOf = _runtime.Attempts.PresenceOf,
+            Interrupt = _runtime.Attempts.Interrupt,
 
             // Deliveries share the node's own connection with its clients.
             MaxSlow = Math.Max(MinSlow, _node.Options.Limits.MaxPendingRequestsPerConnection / 2 / Math.Max(1, _node.Replicas.All.Count)),
@@ -185,6 +227,19 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         return wake;
     }
 
+    /// <summary>The shard then marks each new call to these destinations, so that a leader with another policy cannot repeat it.</summary>
+    private void DeclareAtMostOnce(Term term, EntityTables tables)
+    {
+        QueueNames own = _runtime.Attempts.AtMostOnce;
+        bool isDeclared = tables.Catalog.AtMostOnce?.Equals(own) ?? own.Names.Count == 0;
+        if (CanLog && !isDeclared && !term.IsDeclaring)
+        {
+            term.IsDeclaring = true;
+            byte[] command = EntityRequests.Encode(new Settlements { AtMostOnce = own });
+            _runtime.TellShard(_replica.Group, CommandKind.SettleOwed, command, _ => term.IsDeclaring = false);
+        }
+    }
+
     private bool IsOwn(Term term, LaneRow lane) =>
         lane.Group == _replica.Group.Value && lane.LeaderEpoch == term.Epoch.Value && lane.ConfigEpoch >= _replica.Outbox.Generation.Value
         && lane.Index >= term.OwnFrom.Value;
@@ -194,12 +249,51 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         if (OwedQueues.IsOfEntities(attempt.Item.Queue))
         {
             _ = DeliverAsync(term, attempt);
+            return;
+        }
+
+        _runtime.Attempts.Add(attempt, term.Scheduler);
+        if (attempt.IsLogged)
+        {
+            term.Starting.Add(attempt);
         }
         else
         {
-            term.Services.Begin(attempt, result => OnEnded(term, attempt, result));
+            Call(term, attempt);
         }
     }
+
+    private void BeginStarted(Term term)
+    {
+        // Starts are applied in their order.
+        while (term.Starting is [{ Stage: not AttemptStage.Starting } attempt, ..])
+        {
+            bool isOverdue = attempt.Item.Deadline != 0 && attempt.Item.Deadline <= _node.Clock.WallTime.UnixMilliseconds;
+            if (attempt.Stage == AttemptStage.Started && !isOverdue && !_runtime.Drain.HasBegun && _runtime.Attempts.TryBegin(attempt))
+            {
+                Call(term, attempt);
+            }
+            else
+            {
+                _runtime.Attempts.Withdraw(attempt);
+            }
+
+            term.Starting.RemoveAt(0);
+        }
+    }
+
+    private void Call(Term term, Attempt attempt) => term.Services.Begin(attempt, result =>
+    {
+        _runtime.Attempts.End(attempt, result);
+        if (attempt.IsLogged)
+        {
+            Report(attempt, result);
+        }
+        else
+        {
+            OnEnded(term, attempt, result);
+        }
+    });
 
     private async Task DeliverAsync(Term term, Attempt attempt) =>
         _ended.Add((term, attempt, await _runtime.Deliverer.AttemptAsync(attempt).ConfigureAwait(false)));
@@ -213,6 +307,13 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             term.Scheduler.End(attempt, result, _node.Loop.Now, _node.Clock.WallTime);
             Post();
         }
+    }
+
+    private void ReportLost(Attempt attempt, AttemptResult result)
+    {
+        string detail = $"{EffectIds.Decode(attempt.Item.Id)}: {result.LostBecause}";
+        _node.Failures.Report($"Delivery to '{attempt.Item.Queue}'", "lost attempt", detail, fault: null);
+        Report(attempt, result);
     }
 
     /// <summary>The node's carrier logs the failures of calls, and an entity's own node those of its handlers.</summary>
@@ -238,6 +339,11 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         public Scheduler Scheduler => scheduler;
 
         public ServiceDeliverer Services => services;
+
+        /// <summary>The logged attempts whose start may or may not be committed.</summary>
+        public List<Attempt> Starting { get; } = [];
+
+        public bool IsDeclaring { get; set; }
 
         /// <summary>Others may have attempted what became the head of its lane at an earlier entry.</summary>
         public LogIndex OwnFrom { get; set; }

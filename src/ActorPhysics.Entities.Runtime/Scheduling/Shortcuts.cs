@@ -25,6 +25,11 @@ internal static class Shortcuts
             return AttemptResult.Postponed();
         }
 
+        if (attempt.WouldBeSecond)
+        {
+            return AttemptResult.Lost(attempt, "The call gets one attempt at most, and an earlier leader may have made it.");
+        }
+
         if (item.Call.Origin is not { } firing)
         {
             return null;

@@ -21,7 +21,6 @@ internal sealed class RunningCall(EntityClient entities, OwedItem item, Func<Byt
 
     public CancellationToken Aborted => Abortion.Token;
 
-    /// <summary>Null unless it was aborted.</summary>
     public string? AbortReason => _abortReason;
 
     public bool WasInterrupted => _isCancelled && _hasListener;

@@ -122,6 +122,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         bool isInTime = true;
         if (_loop is { } loop)
         {
+            await InvokeAsync(loop, Core.DrainCallsAsync).Unwrap().ConfigureAwait(false);
             await (_archive?.FinishAsync() ?? Task.CompletedTask).ConfigureAwait(false);
             await InvokeAsync(loop, () => LeadershipHandover.RunAsync(Core)).Unwrap().ConfigureAwait(false);
             isInTime = await FinalSnapshots.TakeAsync(Core, work => _ = InvokeAsync(loop, () =>

@@ -246,6 +246,14 @@ public sealed record EffectSettings
     [Within("1", "1000000000")]
     public long MaxBacklog { get; init; } = 1_000_000;
 
+    /// <summary>A logged attempt is lost once its node has been silent for so long. It cancels itself after two thirds of that.</summary>
+    [Within("3 s", "1 h")]
+    public TimeSpan MaxSilence { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long an orderly stop waits for the running calls of entities.</summary>
+    [Within("0 s", "1 h")]
+    public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(20);
+
     /// <summary>What single destinations have instead of the values above.</summary>
     [ElementDefaults("policy-defaults")]
     public ImmutableArray<DestinationPolicySettings> Policies { get; init; } = [];

@@ -9,7 +9,7 @@ internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failu
 {
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => carrier.Carry(delivery, result =>
     {
-        if (result.Outcome != DeliveryOutcome.Delivered && !IsAnswer(delivery, result))
+        if (result.Outcome != DeliveryOutcome.Delivered && !IsAnswer(delivery, result) && delivery.Call is not { WasInterrupted: true })
         {
             result = TimeLimits.Explain(delivery, result, policies.Of(delivery.Effect.Destination));
             string caller = delivery is { Request: not null, Effect.Owner: { } owner } ? $" from {Encoding.UTF8.GetString(owner.Bytes)}" : "";

@@ -16,7 +16,8 @@ internal sealed class LeaderFitness(NodeCore node)
         Hosted(node).Where(group => group.Fitness != ReplicaFitness.Fit).Select(group => group.Id);
 
     public bool DeclinesAll() =>
-        IsCatchingUp() || node.IsStopping || node.ClockWatch.IsOutvoted || node.Fitness.Verdict.Level == FitnessLevel.Stalled;
+        IsCatchingUp() || node.IsStopping || node.ClockWatch.IsOutvoted || node.Fitness.Verdict.Level == FitnessLevel.Stalled
+        || node.AttachedEntities is { DeclinesLeaders: true };
 
     /// <summary>
     /// A replica that applies its backlog slows the other groups on its loop, so a node that has just started takes no leader at all.

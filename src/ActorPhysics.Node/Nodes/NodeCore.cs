@@ -242,7 +242,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public OutboxDesk Outboxes { get; }
 
-    public IEntityRuntime? Entities => field ??= Ports.Entities?.Attach(this);
+    public IEntityRuntime? Entities => AttachedEntities ??= Ports.Entities?.Attach(this);
+
+    /// <summary>Null until something has needed <see cref="Entities"/>.</summary>
+    public IEntityRuntime? AttachedEntities { get; private set; }
 
     /// <summary>Null without a config group, and on a node that neither takes replicas from it nor is one of its founders.</summary>
     public NodeReporter? Reporter { get; }
@@ -302,6 +305,16 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))
         {
             _recovery.OnPeerConnected(peer);
+        }
+    }
+
+    /// <summary>The first step of an orderly stop. Call it on the loop. It ends in time even if the loop does not go on.</summary>
+    public async Task DrainCallsAsync()
+    {
+        if (AttachedEntities is { } entities)
+        {
+            TimeSpan limit = Options.Effects.DrainTimeout + TimeSpan.FromSeconds(5);
+            await entities.DrainCallsAsync().WaitAsync(limit, Ports.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

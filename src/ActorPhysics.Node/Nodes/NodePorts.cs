@@ -140,6 +140,12 @@ internal interface IEntityRuntime
     /// <inheritdoc cref="NodeStatus.Application"/>
     string Build { get; }
 
+    /// <summary>Whether the node only waits for calls that outlive their leaders, and then stops.</summary>
+    bool DeclinesLeaders { get; }
+
+    /// <summary>Begins no more calls, and lets the running ones end. It takes a few seconds more than <c>effects.drain-timeout</c> at most.</summary>
+    Task DrainCallsAsync();
+
     /// <summary>A replica of a shard applied something, or its role changed.</summary>
     void OnReplicaMoved(ReplicaActor replica);
 

@@ -44,7 +44,7 @@ public sealed record OutboxPolicy
     internal bool? WantsLoggedAttempts { get; init; }
 
     /// <summary>Whether the attempts at an entity's call are logged before they begin.</summary>
-    internal bool LogsAttempts => MostAttempts == 1 || (WantsLoggedAttempts ?? Timeout > DefaultTimeout);
+    internal bool LogsAttempts => MostAttempts == 1 || MaxRunningPerKey is not null || (WantsLoggedAttempts ?? Timeout > DefaultTimeout);
 
     /// <summary>The pause after so many failed attempts. Half of it is chance, so that what failed together does not come back together.</summary>
     /// <param name="retryAfter">What the receiver has asked for.</param>

@@ -55,7 +55,15 @@ internal sealed class Throttle(string queue, DestinationPolicies policies)
 
     public void End(DeliveryOutcome outcome)
     {
-        InFlight--;
+        Release();
+        Note(outcome);
+    }
+
+    /// <summary>Frees a slot without an outcome, for an attempt that the caller counts from now on.</summary>
+    public void Release() => InFlight--;
+
+    public void Note(DeliveryOutcome outcome)
+    {
         bool isSignOfOutage = outcome == DeliveryOutcome.Failed && !OwedQueues.IsOfEntities(queue);
         _failuresInARow = isSignOfOutage ? Math.Min(_failuresInARow + 1, FailuresOfOutage) : 0;
     }

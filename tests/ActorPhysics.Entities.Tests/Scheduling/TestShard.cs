@@ -57,13 +57,16 @@ internal sealed class TestShard : INodeCapacity
     /// <summary>Whether the leader is the one under which the work was queued.</summary>
     public bool IsFirstLeader { get; set; } = true;
 
+    /// <summary>Adds to what the scheduler sees.</summary>
+    public Func<ShardView, ShardView> Sees { get; set; } = view => view;
+
     public CapacityReading Reading => CapacityReading.Ample;
 
     public long MaxStateBytes => long.MaxValue;
 
     public ShardCalls Calls => new(Machine.Tables, Scheduler.ClaimsOf, DestinationPolicies.Uniform(Policy), new NodeId(1), new LogTime(Now));
 
-    private Scheduler Scheduler => _scheduler ??= new Scheduler(new DestinationPolicies(_ => Policy, () => 1), randomSeed: 1);
+    public Scheduler Scheduler => _scheduler ??= new Scheduler(new DestinationPolicies(_ => Policy, () => 1), randomSeed: 1);
 
     public static Send Message(string to, string name = "Note") =>
         new() { Entity = ByteString.CopyFromUtf8(to), Message = new Message { Name = name } };
@@ -160,7 +163,7 @@ internal sealed class TestShard : INodeCapacity
         while (true)
         {
             var now = MonotonicTime.FromMilliseconds((long)_elapsedMs);
-            Scheduler.Plan(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { Pressure = Pressure }, begun);
+            Scheduler.Plan(Sees(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { Pressure = Pressure }), begun);
             afterStep?.Invoke();
             if (Scheduler.TakeSettlements(MaxCommandBytes) is not { } settlements)
             {

@@ -107,6 +107,7 @@ internal static class ErasedWork
         }
 
         item.LastFailure = "";
+        item.Checkpoint = ByteString.Empty;
         bool cancels = step.Rest.CancelsCalls && !OwedQueues.IsOfEntities(item.Queue);
         if (item.Call.Origin is { } firing)
         {

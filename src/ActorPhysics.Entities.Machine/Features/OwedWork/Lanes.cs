@@ -37,6 +37,7 @@ internal sealed class Lanes(EntityTables tables)
         QueueRow queue = tables.Queues.Change(item.Queue);
         item.Number = tables.Tick(context.Time);
         item.Turn = sender is null ? 0 : NextTurn(sender, queue);
+        item.IsAtMostOnce = tables.Catalog.AtMostOnce?.Names.Contains(item.Queue) == true;
         PutBacksFeature.RenewReceipt(tables, entity, item);
         tables.Queues.Count(item, 1);
 
@@ -105,7 +106,7 @@ internal sealed class Lanes(EntityTables tables)
         tables.Queues.Count(item, -1);
     }
 
-    /// <summary>Stores a lane whose head has changed, to be attempted again from a time on.</summary>
+    /// <summary>Stores a lane whose head has changed, to be attempted again from a time on unless it runs or is ending.</summary>
     public void Retry(ReadOnlySpan<byte> key, LaneRow lane, ulong time)
     {
         Unrank(key, lane);
@@ -181,8 +182,12 @@ internal sealed class Lanes(EntityTables tables)
 
     private void Rank(ReadOnlySpan<byte> key, LaneRow lane, LaneState state, ulong rank)
     {
-        lane.State = lane.Head.Ending == Ending.None ? state : LaneState.Ending;
-        lane.Rank = lane.Head.Ending == Ending.None ? rank : tables.Clock;
+        (lane.State, lane.Rank) = lane.Head switch
+        {
+            { Running: not null } => (LaneState.Running, tables.Clock),
+            { Ending: not Ending.None } => (LaneState.Ending, tables.Clock),
+            _ => (state, rank),
+        };
         tables.Put(key, lane);
 
         byte[] index = OwedKeys.Index(key, lane);

@@ -41,6 +41,11 @@ internal sealed class OwedWorkFeature : Feature
 
     public override void OnMerge(EntityTables tables, Catalog arriving)
     {
+        if (arriving.AtMostOnce is not null)
+        {
+            tables.ChangeCatalog().AtMostOnce ??= arriving.AtMostOnce;
+        }
+
         if (arriving.DeadLetterPass is not null)
         {
             DeadLetterErasures.BeginPass(tables);

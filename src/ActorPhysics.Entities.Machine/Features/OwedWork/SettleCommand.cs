@@ -12,6 +12,11 @@ internal static class SettleCommand
     public static void Apply(EntityTables tables, in ApplyContext context, Settlements settlements)
     {
         tables.NoteEpoch(context);
+        if (settlements.AtMostOnce is { } queues && context.MachineVersion >= EntityRequests.LongCallsVersion)
+        {
+            tables.ChangeCatalog().AtMostOnce = queues;
+        }
+
         foreach (Settlement end in settlements.Rows)
         {
             ReadOnlySpan<byte> key = end.Lane.Span;
@@ -26,6 +31,11 @@ internal static class SettleCommand
 
     private static void Apply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement end)
     {
+        if (context.MachineVersion >= EntityRequests.LongCallsVersion && !LoggedAttempts.Admit(tables, context, key, lane, end))
+        {
+            return;
+        }
+
         OwedItem item = lane.Head;
         item.Attempts = Math.Max(item.Attempts, end.Attempts);
         item.SentAt = end.IsInDoubt ? 0 : Math.Max(item.SentAt, end.SentAt);

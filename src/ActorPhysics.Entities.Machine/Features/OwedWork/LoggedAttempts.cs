@@ -1,0 +1,96 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// The starts, checkpoints and ends of attempts that belong to a process. See docs/design/attempts.md.
+/// Invariant: a call has at most one such attempt, and only a settlement that names it ends it.
+/// </summary>
+internal static class LoggedAttempts
+{
+    /// <summary>Applies a start or a checkpoint. Returns true if the settlement is an end that counts, and the caller then stores the lane.</summary>
+    public static bool Admit(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement settlement)
+    {
+        switch (settlement.Kind)
+        {
+            case SettlementKind.Start:
+                Start(tables, context, key, lane, settlement.Attempt);
+                return false;
+            case SettlementKind.Checkpoint:
+                SaveCheckpoint(tables, context, key, lane, settlement);
+                return false;
+            default:
+                return TryEnd(context, lane.Head, settlement);
+        }
+    }
+
+    /// <summary>Whether the attempt still speaks for its call. One whose start is not logged does so only under its own leader.</summary>
+    public static bool IsCurrent(OwedItem call, LoggedAttempt attempt, Coordinate now) => attempt.Serial == 0
+        ? call.Running is null && call.Attempts + 1 == attempt.Number && HasCurrentToken(attempt, now)
+        : attempt.Equals(call.Running);
+
+    /// <summary>False if the call has this checkpoint or a later one, or if its entity is erased.</summary>
+    public static bool LacksCheckpoint(EntityTables tables, OwedItem call, Settlement checkpoint) =>
+        ErasedWork.MarkOf(tables, EntityKeys.EntityOf(checkpoint.Lane.Span), call) == 0
+        && (!checkpoint.Attempt.Equals(call.CheckpointBy) || call.CheckpointNumber < checkpoint.CheckpointNumber);
+
+    /// <summary>How a call ends whose last attempt has an unknown outcome.</summary>
+    public static Settlement InDoubt(OwedItem call, string reason) => call.Call.AnswerToken == 0
+        ? new Settlement { Kind = SettlementKind.Dead, Reason = DeadLetters.Describe(call, reason) }
+        : new Settlement { Answer = new ServiceAnswer { Failure = reason } };
+
+    private static bool HasCurrentToken(LoggedAttempt attempt, Coordinate now) =>
+        attempt.Group == now.Group.Value && attempt.LeaderEpoch == now.LeaderEpoch.Value;
+
+    private static void Start(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, LoggedAttempt? attempt)
+    {
+        OwedItem call = lane.Head;
+        if (call is { Running: null, Ending: Ending.None } && attempt?.Serial == call.Starts + 1)
+        {
+            call.Starts++;
+            call.Running = attempt;
+            call.IsAtMostOnce |= attempt is { IsLast: true, Number: 1 };
+            tables.Tick(context.Time);
+            tables.Lanes.Retry(key, lane, time: 0);
+        }
+    }
+
+    private static void SaveCheckpoint(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement checkpoint)
+    {
+        OwedItem call = lane.Head;
+        if (checkpoint.Attempt is { } attempt && IsCurrent(call, attempt, context.Coordinate) && LacksCheckpoint(tables, call, checkpoint))
+        {
+            call.Checkpoint = checkpoint.Checkpoint;
+            call.CheckpointBy = attempt;
+            call.CheckpointNumber = checkpoint.CheckpointNumber;
+            tables.Put(key, lane);
+        }
+    }
+
+    private static bool TryEnd(in ApplyContext context, OwedItem call, Settlement end)
+    {
+        if (!Equals(end.Attempt, call.Running))
+        {
+            return false;
+        }
+
+        // A destination that refuses the current token too would otherwise be called for ever.
+        if (end is { IsFenced: true, Attempt: { } attempt } && !HasCurrentToken(attempt, context.Coordinate))
+        {
+            end.Kind = SettlementKind.Retry;
+            end.Attempts = call.Attempts;
+            end.RetryAt = 0;
+        }
+
+        call.Running = null;
+        if (end.Kind != SettlementKind.Retry)
+        {
+            call.Checkpoint = ByteString.Empty;
+        }
+
+        return true;
+    }
+}
