@@ -11,6 +11,7 @@
 - { name: Async code and time limits, href: entities-handlers.md }
 - { name: Maps and lists, href: entities-collections.md }
 - { name: Calls to other systems, href: entities-calls.md }
+- { name: Long and costly calls, href: entities-long-calls.md }
 - { name: "Ask other entities", href: entities-asking.md }
 - { name: Processes, href: entities-processes.md }
 - { name: Bulk jobs and schedules, href: entities-jobs.md }
@@ -106,6 +107,7 @@
     - href: design/akka-fencing.md
     - href: design/akka-io.md
     - href: design/archive.md
+    - href: design/attempts.md
     - href: design/backup.md
     - href: design/bad-commands.md
     - href: design/broken-links.md
