@@ -27,7 +27,7 @@ internal static class EntityInspection
             Events = { events.Events.Select(WithoutContext) },
             HasOlderEvents = events.HasMore,
             IsPaused = SteeringFeature.IsPaused(tables, entity.Span),
-        };
+        }.WithLinks(tables, entity);
     }
 
     public static PendingWork Describe(OwedItem item) => new()

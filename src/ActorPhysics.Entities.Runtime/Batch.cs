@@ -216,6 +216,11 @@ internal sealed class Batch(
                 runtime.Crashes.Pardon(owner.Key);
             }
 
+            if (outcome.Deleted && type is not null)
+            {
+                await StepWork.AddToDeletionAsync(outcome, type, type.IdOf(owner.Key), State.Items, runtime.Services).ConfigureAwait(false);
+            }
+
             State = after;
             return outcome;
         }

@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -18,6 +19,11 @@ internal static class LateMessages
     /// <exception cref="RefusedException">It tells of a failure, which so becomes a dead letter.</exception>
     public static Outcome? WithoutHandler(EntityCall call)
     {
+        if (call.Message.Name is StepSignal.Next or StepSignal.Started)
+        {
+            return new Outcome { Reply = new CallReply { IsErased = true } };
+        }
+
         if (call.Queued.AfterErasure < ErasedWork.Unanswered)
         {
             return null;
@@ -73,6 +79,7 @@ internal static class LateMessages
         if (erasure?.Effects is { GoesOn: true })
         {
             bool hasActed = outcome.Erases || outcome.Sends.Count > 0;
+            hasActed |= StepTags.IsCancellable(call.Message.StepTag) && StepTags.NeedsNoHandler(call.Message);
             return !hasActed || Stores(outcome) || outcome.Sends.Any(send => send.Entity == call.Key);
         }
 

@@ -4,11 +4,17 @@ using ActorPhysics.Entities.Services;
 
 namespace ActorPhysics.Entities;
 
+/// <summary>One answer or several, of any type.</summary>
+internal interface IMayFail
+{
+    bool HasFailed { get; }
+}
+
 /// <summary>How a call to another system, or a question to another entity, ended.</summary>
 /// <param name="Reply">The default value after a failure, or if the answer had no body.</param>
 /// <param name="Failure">Null on success.</param>
 /// <param name="IsInDoubt">Whether the request may have been carried out despite the failure. Otherwise it was certainly refused.</param>
-public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, string? Failure = null, bool IsInDoubt = false)
+public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, string? Failure = null, bool IsInDoubt = false) : IMayFail
     where TRequest : IRequest<TReply>
 {
     /// <summary>The HTTP status of a failure; null on success, and if the last attempt got no response.</summary>
@@ -34,6 +40,8 @@ public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, s
     /// <summary>The body in our own JSON conventions, if the web service has declared its type.</summary>
     internal string? Error { get; init; }
 
+    bool IMayFail.HasFailed => Failure is not null;
+
     /// <summary>
     /// Reads the body of a failure: by the web service's own JSON conventions if that declares its <c>ErrorType</c>, and otherwise in camel case.
     /// Returns null if there is none, or it is no such JSON, as with the page of a gateway.
@@ -51,13 +59,15 @@ public sealed class LateAnswer<TRequest, TReply>(Answer<TRequest, TReply> answer
     public Answer<TRequest, TReply> Answer => answer;
 }
 
-/// <summary>The answers of the entities that were asked together, in the order of the requests.</summary>
-public sealed class Answers<TRequest, TReply>(IEnumerable<Answer<TRequest, TReply>> answers) : IReadOnlyList<Answer<TRequest, TReply>>
+/// <summary>The answers to questions, calls or children that were awaited together, in the order of the requests.</summary>
+public sealed class Answers<TRequest, TReply>(IEnumerable<Answer<TRequest, TReply>> answers) : IReadOnlyList<Answer<TRequest, TReply>>, IMayFail
     where TRequest : IRequest<TReply>
 {
     private readonly List<Answer<TRequest, TReply>> _all = [.. answers];
 
     public int Count => _all.Count;
+
+    bool IMayFail.HasFailed => _all.Exists(static answer => answer.Failure is not null);
 
     public Answer<TRequest, TReply> this[int index] => _all[index];
 

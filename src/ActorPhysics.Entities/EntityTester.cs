@@ -2,6 +2,7 @@ using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -24,11 +25,9 @@ public sealed class EntityTester<TEntity, TState>
     private readonly List<object> _events = [];
     private readonly List<CallOptions> _callOptions = [];
     private readonly List<string> _cancelled = [];
+    private readonly TesterSteps _steps = new();
 
-    // The requests of steps that have had no answer, oldest first.
-    private readonly List<Message> _unanswered = [];
-
-    // The answers to those that were given and have not been handled.
+    // The answers to steps that were given and have not been handled.
     private readonly List<StepAnswer> _arrived = [];
     private readonly TesterItems _items = new();
     private readonly HandlerServices _services;
@@ -76,6 +75,9 @@ public sealed class EntityTester<TEntity, TState>
     /// <summary>The names of all calls that were cancelled so far.</summary>
     public IReadOnlyList<string> CancelledCalls => [.. _cancelled];
 
+    /// <summary>The ids of all children that were cancelled so far.</summary>
+    public IReadOnlyList<string> CancelledChildren => [.. _steps.CancelledChildren];
+
     /// <summary>Copies of the values in one of the entity's maps, in the order of their keys.</summary>
     public IReadOnlyDictionary<string, TValue> MapOf<TValue>(string name) => new OrderedDictionary<string, TValue>(
         ItemsOf<TValue>(name, isList: false).Select(item => KeyValuePair.Create(item.Key.ToStringUtf8(), item.Value)), StringComparer.Ordinal);
@@ -95,13 +97,9 @@ public sealed class EntityTester<TEntity, TState>
     public Task AnswerAsync<TRequest, TReply>(Answer<TRequest, TReply> answer)
         where TRequest : IRequest<TReply>
     {
-        Message message = MessageOf(_type.HandlerOf(answer).Name, answer);
-        message.StepTag = _unanswered.Find(IsAnswered)?.StepTag ?? 0;
+        Message message = _steps.Address(MessageOf(_type.HandlerOf(answer).Name, answer), answer);
         _arrived.Add(new StepAnswer { Tag = message.StepTag, Time = (ulong)Now.ToUnixTimeMilliseconds() });
         return RunAsync(message, fired: null, HandlerCause.Message);
-
-        bool IsAnswered(Message request) => (request.Name == message.Name || Questions.AnswerName(request.Name) == message.Name)
-            && ServiceRequests.ToMessage("", ServiceRequests.Read(typeof(TRequest), request.Json.Memory)).Json == message.Json;
     }
 
     /// <summary>Gives the entity a <see cref="LateAnswer{TRequest, TReply}"/>.</summary>
@@ -122,11 +120,26 @@ public sealed class EntityTester<TEntity, TState>
         return RunAsync(message, fired: null, HandlerCause.Message);
     }
 
+    /// <summary>Starts the process as a parent's <c>Run</c> does.</summary>
+    public Task StartAsChildAsync(object request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        return RunAsync(TesterSteps.StartBy(request), fired: null, HandlerCause.Message);
+    }
+
+    /// <summary>Cancels the process as its parent does.</summary>
+    public Task CancelAsChildAsync() => RunAsync(TesterSteps.Cancellation(), fired: null, HandlerCause.Message);
+
+    /// <summary>How the child has ended, as its parent gets it. Null until then.</summary>
+    public Answer<TRequest, TReply>? AnswerToParent<TRequest, TReply>()
+        where TRequest : IRequest<TReply> => _steps.AnswerOf(_id) is { } end ? ServiceAnswers.Decode<TRequest, TReply>(end, mayBeNull: true) : null;
+
     /// <summary>Moves the time on, and fires the timers on the way. If a handler throws, the time stops there and the timer stays.</summary>
     public async Task AdvanceAsync(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
         DateTimeOffset end = Now + time;
+        await ContinueStepsAsync().ConfigureAwait(false);
         while (_timers.Values.MinBy(each => (each.Due, IsExpiry: each.Name == HandlerContext.Expiry)) is { } next && DueOf(next) <= end)
         {
             Now = DueOf(next) > Now ? DueOf(next) : Now;
@@ -182,7 +195,22 @@ public sealed class EntityTester<TEntity, TState>
 
     private async Task<CallReply> RunAsync(Message message, TimerRow? fired, HandlerCause cause = HandlerCause.Client)
     {
-        var copies = new HandlerRecord();
+        CallReply reply = await CommitAsync(message, fired, cause).ConfigureAwait(false);
+        await ContinueStepsAsync().ConfigureAwait(false);
+        return reply;
+    }
+
+    private async Task ContinueStepsAsync()
+    {
+        while (_steps.NextOwnMessage() is { } own)
+        {
+            await CommitAsync(own, fired: null, HandlerCause.Message).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<CallReply> CommitAsync(Message message, TimerRow? fired, HandlerCause cause)
+    {
+        var copies = new HandlerRecord { ChildClasses = _steps.ChildClasses };
         var stored = new StoredState(_stored, Items: _items.Open());
         HandlerServices services = _services with { Cause = cause, WaitEnds = ReadWaitEnds() };
         Task<(Outcome, StoredState)> HandleAsync() => _type.RunAsync(_id, stored, message, services, copies).AsTask();
@@ -198,8 +226,7 @@ public sealed class EntityTester<TEntity, TState>
         _events.AddRange(copies.Events);
         _sent.AddRange(copies.Sent);
         _arrived.RemoveAll(answer => answer.Tag == message.StepTag);
-        _unanswered.RemoveAll(request => request.StepTag == message.StepTag);
-        _unanswered.AddRange(outcome.Sends.Select(send => send.Message).Where(request => request is { StepTag: not 0 }));
+        _steps.Apply(message, outcome);
         _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));
         _cancelled.AddRange(outcome.Sends.Where(send => send.HasCancel).Select(send => send.Cancel));
         if (fired is not null && !outcome.Erases)

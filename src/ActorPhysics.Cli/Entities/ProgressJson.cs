@@ -33,6 +33,8 @@ internal static class ProgressJson
     {
         ["state"] = ValueOf(entity.Row.State),
         ["isPaused"] = entity.IsPaused,
+        ["parent"] = entity.Parent.IsEmpty ? null : entity.Parent.ToStringUtf8(),
+        ["children"] = new JsonArray([.. entity.Children.Select(key => JsonValue.Create(key.ToStringUtf8()))]),
         ["timers"] = JsonText.ArrayOf(entity.Timers, timer => new JsonObject { ["name"] = timer.Name, ["due"] = TimeOf(timer.Due) }),
         ["owed"] = JsonText.ArrayOf(entity.Pending, Of),
         ["running"] = running is null ? null : JsonText.ArrayOf(running, RunningCalls.ToJson),
@@ -44,7 +46,7 @@ internal static class ProgressJson
             ["name"] = row.Event.Name,
             ["data"] = ValueOf(row.Event.Json),
         }),
-        ["mayHaveMore"] = entity.HasMoreTimers || entity.HasMorePending || entity.HasOlderEvents || report.MayHaveMoreFailures,
+        ["mayHaveMore"] = entity.HasMoreTimers || entity.HasMorePending || entity.HasOlderEvents || entity.HasMoreChildren || report.MayHaveMoreFailures,
     };
 
     private static JsonNode? ValueOf(ByteString json) => json.IsEmpty ? null : JsonNode.Parse(json.Span);

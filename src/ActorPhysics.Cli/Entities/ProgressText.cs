@@ -22,6 +22,8 @@ internal static class ProgressText
     [
         $"state: {(entity.Row.Version == 0 ? "none" : EntityLine.TextOf(entity.Row.State))}",
         $"paused: {(entity.IsPaused ? "yes" : "no")}",
+        .. entity.Parent.IsEmpty ? [] : Section("parent", [entity.Parent.ToStringUtf8()], hasMore: false),
+        .. entity.Children is [] ? [] : Section("children", entity.Children.Select(key => key.ToStringUtf8()), entity.HasMoreChildren),
         .. Section("timers", entity.Timers.Select(timer => $"{TimeOf(timer.Due)}  {NameOr(timer.Name, "(expiry)")}"), entity.HasMoreTimers),
         .. Section("owed", entity.Pending.Select(LineOf), entity.HasMorePending),
         .. RunningOf(running),

@@ -97,7 +97,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 
     /// <summary>A step or a schedule that this build lacks is never given up, since a rollback may last for days.</summary>
     private static bool WaitsForBuild(EntityCall call, CallReply reply) => reply.Failure == (uint)EntityFailure.UnknownRequest
-        && (call.Message is { Name: StepDue.MessageName } or { StepTag: not 0, Answer: not null }
+        && (call.Message is { Name: StepDue.MessageName } or { StepTag: not 0, Answer: not null } || StepSignal.IsName(call.Message.Name)
             || Ascii.Equals(EntityRequests.TypeOf(call.Key.Span), ScheduleEntity.TypeName));
 
     private static ServiceAnswer AnswerOf(CallReply reply) => reply switch

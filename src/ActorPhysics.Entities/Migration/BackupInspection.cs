@@ -96,6 +96,11 @@ internal sealed class BackupInspection(EntityTypes types)
     /// <summary>One item stands for its collection, which may have a million like it.</summary>
     private void CheckItems(ByteString key, string name, bool isList, IEnumerable<Item> items)
     {
+        if (StepItems.IsMap(name))
+        {
+            return;
+        }
+
         string part = $"{(isList ? "list" : "map")} '{name}'";
         int known = Unreadable.Count;
         foreach (Item item in items.TakeWhile(_ => Unreadable.Count == known))
@@ -127,7 +132,7 @@ internal sealed class BackupInspection(EntityTypes types)
         {
             if (!type.Ignores(message))
             {
-                type.HandlerNamed(message.Name).Decode(message);
+                type.Decode(type.HandlerNamed(message.Name), message);
             }
         });
     }

@@ -31,6 +31,13 @@ internal static class ProcessRepair
 
         ByteString key = type.KeyOf(id);
         ByteString? cause = WaitCause.Of(state, key)?.Id;
+        if (given is not null && Array.Exists(waits, StepTags.IsFanOut))
+        {
+            given = given.ReplacesCollections
+                ? WithResumption(given, TimerOf(StepSignal.Resume, endsDelay: false, state.StepSince))
+                : throw new RefusedException($"In the step {state.Step} it waits for calls or children, which its collections list. {Remedy}");
+        }
+
         if (waits is [] || given is { ReplacesTimers: true })
         {
             return given;
@@ -69,6 +76,15 @@ internal static class ProcessRepair
             Cause = EffectIds.Derive(cause ?? EffectIds.OfClock(1, $"{type.Name}/{id}\0{state.StepSince:O}\0{state.StepCount}"), name),
             Token = EffectIds.OwnerOf(key.Span),
         };
+    }
+
+    /// <summary>The timer lets the process ask again for what the line does not bring along.</summary>
+    private static PutBack WithResumption(PutBack given, TimerRow timer)
+    {
+        timer.Message = new StepSignal(Awaited: [.. given.Awaited.Select(work => work.Send.Message.StepTag)]).ToMessage(timer.Name, context: null);
+        timer.Message.Context = given.Awaited.Select(work => work.Send.Message).Concat(given.Timers.Select(each => each.Message))
+            .FirstOrDefault(each => StepSignal.IsName(each.Name) || StepTags.IsCancellable(each.StepTag))?.Context;
+        return new PutBack(given) { Timers = { timer } };
     }
 
     private static ProcessState? TryRead(EntityType type, string id, ByteString stored)

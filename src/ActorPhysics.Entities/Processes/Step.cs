@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Processes;
 
@@ -20,6 +21,9 @@ public sealed class Step
 
     internal StepMethod? Next { get; init; }
 
+    /// <summary>The result or failure for the parent; null if the step gives none.</summary>
+    internal ServiceAnswer? End { get; init; }
+
     /// <summary>Null for the default.</summary>
     internal TimeSpan? Patience { get; private init; }
 
@@ -33,6 +37,21 @@ public sealed class Step
     /// <summary>Sets <see cref="ProcessState.OverdueAt"/>. It does not end the wait.</summary>
     /// <param name="time">From now, or <see cref="Timeout.InfiniteTimeSpan"/> for never.</param>
     public Step OverdueAfter(TimeSpan time) => new(_run, TakeWaits()) { Patience = time };
+
+    /// <summary>Lets the first failure end a <c>CallAll</c> or <c>RunAll</c>. The process then gets only the answers that have come.</summary>
+    public Step StopOnFailure() => Array.Exists(Waits, static wait => wait is FanOutWait)
+        ? Change<FanOutWait>(static wait => wait with { StopsOnFailure = true })
+        : throw new InvalidOperationException("StopOnFailure follows a CallAll or RunAll.");
+
+    /// <summary>Cancels the calls and children that still run when the process leaves this step, or is deleted. Otherwise they go on.</summary>
+    /// <param name="dropLateAnswers">Whether a late success needs no handler. Otherwise it becomes a dead letter without one.</param>
+    public Step CancelOnLeave(bool dropLateAnswers = false) =>
+        Array.Exists(Waits, static wait => wait is FanOutWait or AnswerWait { Request.Send.HasDestination: true })
+            ? Change<RequestWait>(wait => wait with { CancelsOnLeave = true, DropsLateAnswers = dropLateAnswers })
+            : throw new InvalidOperationException("CancelOnLeave follows a Call, CallAll, Run or RunAll.");
+
+    private Step Change<TWait>(Func<TWait, Wait> change) =>
+        new(_run, Array.ConvertAll(TakeWaits(), wait => wait is TWait chosen ? change(chosen) : wait)) { Patience = Patience };
 
     private Wait[] TakeWaits()
     {

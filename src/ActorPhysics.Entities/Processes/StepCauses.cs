@@ -22,6 +22,7 @@ internal sealed class StepCauses
     private readonly ByteString? _handled;
     private ByteString? _cause;
     private ByteString? _causeOfLastStep;
+    private ByteString? _replacement;
     private bool _hasEnded;
 
     // How many sends and timers of the outcome have their cause.
@@ -77,8 +78,22 @@ internal sealed class StepCauses
     public void OnEntered()
     {
         _causeOfLastStep = _cause;
-        SwitchTo(_handled);
+        SwitchTo(_replacement ?? _handled);
     }
+
+    /// <summary>The handled message only carries work that has this cause.</summary>
+    public void Replace(ByteString cause, string label)
+    {
+        if (_handled is not null && !cause.IsEmpty)
+        {
+            _replacement = EffectIds.Derive(cause, label);
+            SwitchTo(_replacement);
+        }
+    }
+
+    /// <summary>The cause of the running step, for work that later commits do. A unit test has no source of random ones.</summary>
+    public ByteString OfStep() => _cause
+        ?? (_context.Entities is null ? EffectIds.OfClock(1, $"{_context.Id}\0{State.StepCount}") : StoredCause.Create(_context));
 
     /// <summary>A request that is made again has its first tag, so the answer to either time ends the wait. Null for new work of a client.</summary>
     public ulong? TagOf(Send request, int place) =>
@@ -87,6 +102,11 @@ internal sealed class StepCauses
     /// <summary>Stores the cause of the present wait. Call after the last change of the waits.</summary>
     public void Finish()
     {
+        if (_replacement is not null)
+        {
+            SwitchTo(_cause);
+        }
+
         if (!_context.Source.TakesCauses || _context.Outcome.Deleted || State.GetWaits().Length == 0)
         {
             return;

@@ -23,8 +23,8 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     // A handler may replace the state with an object that does not know the step.
     private readonly ProcessState _position = (ProcessState)context.State;
     private StoredWait[] _waits = StoredWait.AllOf((ProcessState)context.State);
-    private readonly StepCauses _causes = new(context);
     private Entity? _entity;
+    private ServiceAnswer? _end;
     private bool _isInStep;
     private bool _hasFailedStep;
 
@@ -32,13 +32,41 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
 
     public required WaitEnds Ends { get; init; }
 
+    public StepCauses Causes { get; } = new(context);
+
+    public StepWork Work { get; } = new(context);
+
     public List<Step> Unreturned { get; } = [];
 
     /// <summary>Gives the message to the step that waits for it, or else to its handler. Returns the reply.</summary>
     public async ValueTask<ByteString> HandleAsync(Entity entity, Handler handler, object request)
     {
         _entity = entity;
-        ByteString reply = ByteString.Empty;
+        await Work.LoadAsync().ConfigureAwait(true);
+        if (Work.Process.FanOuts is [var stored, ..] && stored.Visit != _position.StepCount)
+        {
+            // An operator has put the state of another step.
+            Work.Leave();
+        }
+
+        ByteString reply = await DispatchAsync(handler, request).ConfigureAwait(true);
+        Causes.Finish();
+        await Work.FinishAsync(isWaiting: !context.Outcome.Deleted && _waits is not [], _end).ConfigureAwait(true);
+        return reply;
+    }
+
+    private async ValueTask<ByteString> DispatchAsync(Handler handler, object request)
+    {
+        if (StepSignal.IsName(message.Name))
+        {
+            return await new SignalHandler(this, context, message).HandleAsync(request).ConfigureAwait(true);
+        }
+
+        if (StepTags.IsCancellable(message.StepTag) && await new SignalHandler(this, context, message).TryHoldCallAsync().ConfigureAwait(true))
+        {
+            return ByteString.Empty;
+        }
+
         if (request is StepDue due)
         {
             OnTimer(due);
@@ -49,15 +77,14 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         }
         else if (handler.HasMethod)
         {
-            reply = await RunHandlerAsync(entity, handler, request).ConfigureAwait(true);
+            return await RunHandlerAsync(handler, request).ConfigureAwait(true);
         }
-        else if (message.Answer is not { IsCancelled: true, HasRefusal: true })
+        else if (!StepTags.NeedsNoHandler(message))
         {
             throw new RefusedException($"No step waits for this answer any more. Add Handle({TypeShape.NameOf(handler.Message)}) for late answers.");
         }
 
-        _causes.Finish();
-        return reply;
+        return ByteString.Empty;
     }
 
     public void MoveTo(StepMethod step)
@@ -81,25 +108,35 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     public void CopyStepTo(ProcessState state) =>
         state.SetStep(_position.Step, _position.StepSince, _position.StepCount, _position.OverdueAt, _position.GetWaits());
 
-    private static EntityException Missing(string what) =>
+    public static EntityException Missing(string what) =>
         new(EntityFailure.UnknownRequest, $"This build has no {what}. The process goes on when a build that has it runs.");
 
     private static bool IsDelay(StoredWait wait) => wait.Kind == StoredWait.Delay;
 
     private static bool IsCondition(StoredWait wait) => wait.Kind == StoredWait.Condition;
 
-    private WaitOrder OrderWith(StoredWait? delivered) => WaitOrder.Of(_waits, Ends, _position.StepSince, context.Now, delivered);
+    public StoredWait? FindWait(ulong tag) => StoredWait.FindAnswer(_waits, tag);
+
+    public WaitOrder OrderWith(StoredWait? delivered, WaitEnds? ends = null) =>
+        WaitOrder.Of(_waits, (ends ?? Ends).WithEndsOf(Work.Process.FanOuts), _position.StepSince, context.Now, delivered);
+
+    /// <summary>The wait that has ended first; null if none has.</summary>
+    public StoredWait? FindFirst(StoredWait? delivered)
+    {
+        WaitOrder order = OrderWith(delivered);
+        StoredWait? first = (order.MayFollowCondition ? FindMetOrMissing() : null) ?? order.First;
+        return first is not null && Lacks(first) ? throw Missing($"condition {first.Subject}") : first;
+    }
 
     private void OnAnswer(StoredWait wait, Handler handler, object request)
     {
-        WaitOrder order = OrderWith(wait);
-        StoredWait first = (order.MayFollowCondition ? FindMetOrMissing() : null) ?? order.First!;
+        StoredWait first = FindFirst(wait)!;
         if (first != wait)
         {
-            throw Lacks(first) ? Missing($"condition {first.Subject}") : new EarlierWaitException(first);
+            throw new EarlierWaitException(first);
         }
 
-        _causes.OnEnded(wait);
+        Causes.OnEnded(wait);
         StepMethod step = type.FindStep(wait.Then, message.Name) ?? throw Missing($"step {wait.Then}({message.Name})");
         RunSteps(step, step.Answer == handler ? request : step.Answer!.Decode(message));
     }
@@ -107,6 +144,12 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     private void OnTimer(StepDue due)
     {
         StoredWait? delay = due.EndsDelay ? Array.Find(_waits, IsDelay) : null;
+        if (delay is not null && Work.Process.FanOuts.FirstOrDefault(each => FanOutOrder.MayHaveFailed(each, Ends)) is { } undecided
+            && FindWait(undecided.Tag) is { } other)
+        {
+            throw new EarlierWaitException(other);
+        }
+
         WaitOrder order = OrderWith(delay);
         if (order.MayFollowCondition && FindMetOrMissing() is { } earlier)
         {
@@ -131,7 +174,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         }
     }
 
-    private async ValueTask<ByteString> RunHandlerAsync(Entity entity, Handler handler, object request)
+    public async ValueTask<ByteString> RunHandlerAsync(Handler handler, object request)
     {
         StoredWait[] earlier = OrderWith(delivered: null).MayFollowCondition ? Array.FindAll(_waits, IsMetOrMissing) : [];
         if (earlier is [])
@@ -141,7 +184,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
 
         long visit = _position.StepCount;
         HandlerChanges? before = Array.Exists(_waits, Lacks) ? context.ChangesSoFar() : null;
-        ByteString reply = await handler.InvokeAsync(entity, request).ConfigureAwait(true);
+        ByteString reply = await handler.InvokeAsync(_entity!, request).ConfigureAwait(true);
         if (_hasFailedStep)
         {
             throw new InvalidOperationException("The handler has caught the exception of a step, which may have done half of its work.");
@@ -191,7 +234,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     /// <summary>If this build lacks the next step, an ended delay before that step replaces all waits.</summary>
     private void GoOnAfter(StoredWait first)
     {
-        _causes.OnEnded(first);
+        Causes.OnEnded(first);
         if (type.FindStep(first.Then) is { } next)
         {
             RunSteps(next, answer: null);
@@ -243,9 +286,10 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             : throw new InvalidOperationException($"The condition {condition} runs many times, so it must only read the state.");
     }
 
-    private void RunSteps(StepMethod first, object? answer)
+    public void RunSteps(StepMethod first, object? answer)
     {
         _isInStep = true;
+        Work.Leave(answered: message.StepTag);
         StepMethod step = first;
         try
         {
@@ -253,7 +297,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             Step result = Invoke(step, answer);
             while ((result.Next ?? result.Waits.OfType<ConditionWait>().FirstOrDefault(wait => Holds(wait.Condition))?.Then) is { } next)
             {
-                _causes.OnPassed(result, next);
+                Causes.OnPassed(result, next);
                 via.Add(step.Name);
                 step = via.Count < MaxStepsInRow ? next : throw new InvalidOperationException(
                     $"The process has run {MaxStepsInRow} steps without waiting. The last were {string.Join(", ", via[^4..])}.");
@@ -261,13 +305,14 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             }
 
             Enter(new StepEntered(step.Name, [.. via]), result);
-            _causes.OnEntered();
+            Causes.OnEntered();
         }
         catch (Exception fault)
         {
             fault.Data[FailedStepKey] = step.Name;
             _hasFailedStep = true;
-            if (fault is EntityException { Failure: EntityFailure.UnknownRequest } && (answer is not null || message.Name == StepDue.MessageName))
+            if (fault is EntityException { Failure: EntityFailure.UnknownRequest }
+                && (answer is not null || message.Name is StepDue.MessageName or StepSignal.Next or StepSignal.Cancel))
             {
                 // This build has the step, so the mistake is its own, and the step must not wait for another build.
                 throw new EntityException(EntityFailure.HandlerFailed, $"In the step {step.Name}: {fault.Message}", fault);
@@ -301,6 +346,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
 
     private void Enter(StepEntered entered, Step step)
     {
+        _end = step.End;
         if (context.Outcome.Deleted)
         {
             _waits = step.Waits is [] ? [] : throw new InvalidOperationException($"{entered.Step} cannot wait after Delete. Return End().");
@@ -327,22 +373,33 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     {
         { } patience => patience == Timeout.InfiniteTimeSpan || patience > DateTimeOffset.MaxValue - context.Now ? null : context.Now + patience,
         _ when delay is not null => context.Now + (delay.Delay > TimeSpan.Zero ? delay.Delay : TimeSpan.Zero) + Grace,
-        _ => Array.Exists(step.Waits, static wait => wait is AnswerWait) ? context.Now + Grace : null,
+        _ => context.Now + (Grace * step.Waits.Min(RoundsOf)),
+    };
+
+    /// <summary>How many answers a wait needs one after another. Null if it may last for ever, as a child may.</summary>
+    private static int? RoundsOf(Wait wait) => wait switch
+    {
+        AnswerWait => 1,
+        FanOutWait { Row: { HasDestination: true } calls } => 1 + (Math.Max(0, calls.Count - 1) / calls.AtOnce),
+        _ => null,
     };
 
     private StoredWait Begin(Wait wait, int place) => wait switch
     {
         ConditionWait met => new(StoredWait.Condition, met.Condition, wait.Then.Name),
         DelayWait due => StoredWait.After(due.Delay, wait.Then.Name),
-        _ => new(StoredWait.Answer, StoredWait.SubjectOf(SendTagged(((AnswerWait)wait).Request, place)), wait.Then.Name),
+        FanOutWait all => new(StoredWait.Answer, StoredWait.SubjectOf(Work.Begin(all, Causes.OfStep(), _position.StepCount + 1)), wait.Then.Name),
+        _ => new(StoredWait.Answer, StoredWait.SubjectOf(SendTagged((AnswerWait)wait, place)), wait.Then.Name),
     };
 
     /// <summary>The count of steps begins anew after a deletion or a put-back, so the tag also depends on the time and the request.</summary>
-    private ulong SendTagged(PreparedSend request, int place)
+    private ulong SendTagged(AnswerWait wait, int place)
     {
+        PreparedSend request = wait.Request;
         ReadOnlySpan<long> visit = [_position.StepCount, place, context.Now.UtcTicks];
         long seed = (long)XxHash64.HashToUInt64(MemoryMarshal.AsBytes(visit));
-        request.Send.Message.StepTag = _causes.TagOf(request.Send, place) ?? (XxHash64.HashToUInt64(request.Send.Message.Json.Span, seed) | 1);
+        request.Send.Message.StepTag = Causes.TagOf(request.Send, place) ?? (XxHash64.HashToUInt64(request.Send.Message.Json.Span, seed) | 1);
+        Work.Track(wait);
         context.Add(request);
         return request.Send.Message.StepTag;
     }

@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Serialization;
@@ -104,10 +105,11 @@ internal static class ServiceAnswers
     }
 
     /// <param name="answer">A handler's parameter.</param>
-    public static Func<Message, object> ReaderFor(ParameterInfo answer)
+    /// <param name="read">Its type, or that of one of its answers.</param>
+    public static Func<Message, object> ReaderFor(ParameterInfo answer, Type read)
     {
         NullabilityInfo reply = new NullabilityInfoContext().Create(answer).GenericTypeArguments[1];
-        string method = answer.ParameterType.GetGenericTypeDefinition() switch
+        string method = read.GetGenericTypeDefinition() switch
         {
             var kind when kind == typeof(Answers<,>) => nameof(DecodeAll),
             var kind when kind == typeof(LateAnswer<,>) => nameof(DecodeLate),
@@ -135,7 +137,7 @@ internal static class ServiceAnswers
         ServiceAnswer stored = message.Answer ?? new ServiceAnswer { Failure = "The call has no answer yet." };
         answer = answer with
         {
-            Name = stored.Name.Length > 0 ? stored.Name : null,
+            Name = StepTags.IsGivenName(stored.Name) ? stored.Name : null,
             From = stored.Entity.Length > 0 ? stored.Entity : null,
             Error = stored.Error.Length > 0 ? stored.Error : null,
             IsCancelled = stored.IsCancelled,

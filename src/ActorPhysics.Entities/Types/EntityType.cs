@@ -30,7 +30,6 @@ internal sealed class EntityType
     // Null if this process has only the contracts. It then describes each request when it first meets it.
     private readonly ObjectFactory? _create;
     private readonly ConcurrentDictionary<Type, Handler> _contracts = [];
-    private readonly ProcessType? _process;
     private readonly bool _needsServices;
     private readonly bool _hasSteps;
     private readonly byte[] _stamp;
@@ -70,7 +69,7 @@ internal sealed class EntityType
     {
         Class = entity;
         EditedTypes.OfProcess?.Watch(entity);
-        _process = ProcessType.Of(entity, State);
+        Process = ProcessType.Of(entity, State);
         Collections = CollectionType.DeclaredBy(entity);
         _create = ActivatorUtilities.CreateFactory(entity, []);
         _needsServices = entity.GetConstructors().Any(each => each.GetParameters().Length > 0);
@@ -80,12 +79,12 @@ internal sealed class EntityType
             _byMessage[handler.Message] = _byName.TryAdd(handler.Name, handler) ? handler : throw new NotSupportedException($"It handles two messages named {handler.Name}.");
         }
 
-        if (_byName.Count == 0)
+        if (_byName.Count == 0 && Process is not { CanBeChild: true })
         {
             throw new NotSupportedException("It has no method named Handle or HandleAsync.");
         }
 
-        foreach (Handler ofStep in _process?.Answers.Append(new Handler(typeof(StepDue)) { Name = StepDue.MessageName }) ?? [])
+        foreach (Handler ofStep in Process?.Answers.Append(new Handler(typeof(StepDue)) { Name = StepDue.MessageName }) ?? [])
         {
             _byName.TryAdd(ofStep.Name, ofStep);
             _byMessage.TryAdd(ofStep.Message, ofStep);
@@ -108,7 +107,10 @@ internal sealed class EntityType
     /// <summary>False if only the nodes can run its handlers.</summary>
     public bool HasCode => _create is not null;
 
-    public bool IsProcess => _process is not null;
+    /// <summary>Null unless it is a process.</summary>
+    public ProcessType? Process { get; }
+
+    public bool IsProcess => Process is not null;
 
     /// <summary>Whether a node has confirmed the name of a type without code.</summary>
     public bool IsKnownToNodes { get; set; }
@@ -131,12 +133,17 @@ internal sealed class EntityType
             : _contracts.GetOrAdd(message.GetType(), static request => new Handler(request));
     }
 
-    public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name);
+    public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name) ?? (IsProcess ? StepSignal.FindHandler(name) : null);
 
     /// <summary>Whether it is a reply after a time-out, for which the class has no handler and needs none.</summary>
     public bool Ignores(Message message) => Questions.IsLateAnswer(message) && FindHandler(message.Name) is null;
 
-    public Handler HandlerNamed(string name) => _byName.GetValueOrDefault(name) ?? throw NoHandler(name);
+    public Handler HandlerNamed(string name) => FindHandler(name) ?? throw NoHandler(name);
+
+    /// <summary>The start of a child is read as the request that it carries, so that filters see that.</summary>
+    public object Decode(Handler handler, Message message) => message is { Name: StepSignal.Start, Parts: [var request] }
+        ? (Process!.FindStart(request.Name) ?? throw StepRunner.Missing($"step Start({request.Name})")).Answer!.Decode(request)
+        : handler.Decode(message);
 
     /// <exception cref="EntityException">No handler takes the answer. A step takes only that to its own request.</exception>
     public void RequireMethod(string answer)
@@ -240,7 +247,9 @@ internal sealed class EntityType
     {
         if (message.Name.Length == 0)
         {
-            return (new Outcome { Deleted = true, Reply = new CallReply() }, new StoredState(ByteString.Empty));
+            var expiry = new Outcome { Deleted = true, Reply = new CallReply() };
+            await StepWork.AddToDeletionAsync(expiry, this, id, stored.Items, services).ConfigureAwait(false);
+            return (expiry, new StoredState(ByteString.Empty));
         }
 
         using RequestValues.Scope values = message.Context.Enter();
@@ -276,12 +285,17 @@ internal sealed class EntityType
     private async ValueTask<(Outcome Outcome, StoredState After)> HandleAsync(
         string id, StoredState stored, Message message, HandlerServices services, HandlerRecord? copies, DateTimeOffset? now)
     {
+        if (IsProcess && services.Cause == HandlerCause.Client && StepSignal.IsName(message.Name))
+        {
+            throw NoHandler(message.Name);
+        }
+
         Handler handler = HandlerNamed(message.Name);
         object request;
         WorkingState state;
         using (GuardedRun.OnThisThread(services.Flow?.Guarded))
         {
-            request = handler.Decode(message);
+            request = Decode(handler, message);
             state = stored.Kept is null && services.Entities is { } client && MayMigrate(stored.Bytes)
                 ? Migrate(id, stored, client.Crashes)
                 : new WorkingState(this, id, stored);
@@ -297,7 +311,7 @@ internal sealed class EntityType
             Source = services.Source,
             Items = stored.Items ?? EntityItems.None,
         };
-        context.Process = _process is null ? null : new StepRunner(_process, context, message) { Ends = services.WaitEnds ?? new WaitEnds() };
+        context.Process = Process is null ? null : new StepRunner(Process, context, message) { Ends = services.WaitEnds ?? new WaitEnds() };
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create!, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };

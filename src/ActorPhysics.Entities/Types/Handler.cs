@@ -31,7 +31,7 @@ internal sealed class Handler
         Type? generic = message.IsGenericType ? message.GetGenericTypeDefinition() : null;
         bool isAnswer = generic == typeof(Answer<,>) || generic == typeof(Answers<,>) || generic == typeof(LateAnswer<,>);
         Type request = isAnswer ? message.GenericTypeArguments[0] : message;
-        _readAnswer = isAnswer ? ServiceAnswers.ReaderFor(method.GetParameters()[0]) : null;
+        _readAnswer = isAnswer ? ServiceAnswers.ReaderFor(method.GetParameters()[0], message) : null;
         Name = generic switch
         {
             _ when generic == typeof(Answer<,>) => AnswerName(request),
@@ -67,12 +67,13 @@ internal sealed class Handler
     }
 
     /// <summary>Describes the answer that a step of a process takes.</summary>
+    /// <param name="asSingle">Whether to describe one of its <see cref="Answers{TRequest, TReply}"/>.</param>
     /// <exception cref="NotSupportedException">Its request cannot be JSON.</exception>
-    public Handler(ParameterInfo answer)
+    public Handler(ParameterInfo answer, bool asSingle = false)
     {
-        Message = answer.ParameterType;
+        Message = asSingle ? typeof(Answer<,>).MakeGenericType(answer.ParameterType.GenericTypeArguments) : answer.ParameterType;
         Name = AnswerName(Message.GenericTypeArguments[0]);
-        _readAnswer = ServiceAnswers.ReaderFor(answer);
+        _readAnswer = ServiceAnswers.ReaderFor(answer, Message);
         _request = ValueCodec.Of(Message.GenericTypeArguments[0], JsonRole.Request);
         if (_request.Problem is { } problem)
         {

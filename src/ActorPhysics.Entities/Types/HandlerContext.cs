@@ -63,7 +63,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public ILogger? Logger { get; init; }
 
-    private ulong NowMs => (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
+    public ulong NowMs => (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
 
     /// <param name="message">Null deletes the entity.</param>
     public void SetTimer(string name, TimeSpan delay, object? message, TimeSpan? period)
@@ -104,13 +104,18 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public void Delete()
     {
+        Process?.Work.OnDeleted();
         _deleted = type.StateCodec.Encode(State, maxBytes: int.MaxValue);
         Outcome.Deleted = true;
         Outcome.Timers.Clear();
     }
 
     /// <inheritdoc cref="WorkingCollections.Finish"/>
-    public EntityItems FinishCollections() => _collections?.Finish(Outcome) ?? Items;
+    public EntityItems FinishCollections()
+    {
+        EntityItems after = _collections?.Finish(Outcome) ?? Items;
+        return Process?.Work.FinishCollections(after) ?? after;
+    }
 
     public void RequireNoChangeAfterDelete()
     {
@@ -220,11 +225,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public PreparedSend PrepareCall(string destination, object request, CallOptions? options)
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (OwedQueues.IsOfEntities(Names.Require(destination, "destination")))
-        {
-            throw new ArgumentOutOfRangeException(nameof(destination), $"'{destination}' names a queue of the entities, and no other system.");
-        }
-
+        RequireDestination(destination);
         bool wantsAnswer = Handler.ReplyTypeOf(request.GetType()) is not null;
         string name = wantsAnswer ? Handler.AnswerName(request.GetType()) : request.GetType().Name;
         Message message = ServiceRequests.ToMessage(name, request);
@@ -289,7 +290,11 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         type.RequireMethod(answer);
     }
 
-    private static string SubjectOf(object message) => message is IHasSubject about ? Names.Require(about.Subject, "subject") : "";
+    public static string RequireDestination(string destination) => OwedQueues.IsOfEntities(Names.Require(destination, "destination"))
+        ? throw new ArgumentOutOfRangeException(nameof(destination), $"'{destination}' names a queue of the entities, and no other system.")
+        : destination;
+
+    public static string SubjectOf(object message) => message is IHasSubject about ? Names.Require(about.Subject, "subject") : "";
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
 }

@@ -7,4 +7,7 @@ internal sealed class HandlerRecord
     public List<(Type? Entity, string Target, object Message)> Sent { get; } = [];
 
     public List<object> Events { get; } = [];
+
+    /// <summary>By the names of their types. It lasts for the whole test, because children also start in later commits.</summary>
+    public Dictionary<string, Type> ChildClasses { get; init; } = new(StringComparer.Ordinal);
 }

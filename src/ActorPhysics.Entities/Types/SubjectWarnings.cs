@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Types;
@@ -17,10 +18,10 @@ internal sealed partial class SubjectWarnings
             return;
         }
 
-        HashSet<(string Destination, string Request)> seen = [];
+        HashSet<(string Destination, string Request, ByteString Cause)> seen = [];
         foreach (Send call in outcome.Sends.Where(static send => send is { HasDestination: true, Subject: "" }))
         {
-            if (!seen.Add((call.Destination, call.Message.Name)) && _logged.TryAdd((type.Name, call.Message.Name), true))
+            if (!seen.Add((call.Destination, call.Message.Name, call.Cause)) && _logged.TryAdd((type.Name, call.Message.Name), true))
             {
                 KeysFollowOrder(logger, type.Name, call.Destination, call.Message.Name);
             }

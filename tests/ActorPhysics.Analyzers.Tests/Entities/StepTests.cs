@@ -11,6 +11,12 @@ public sealed class StepTests
     [InlineData("AP0108", "return When([|() => true|], then: Done);")]
     [InlineData("AP0108", "[|GoTo(Done)|]; return End();")]
     [InlineData("AP0108", "[|MoveTo(Done)|]; return End();")]
+    [InlineData("AP0108", """return CallAll("cards", [new Charge(1)], then: AllCharged).Or(Run<P>(new Charge(1), then: Charged));""")]
+    [InlineData("AP0108", """return CallAll("cards", [new Charge(1)], then: [|Charged|]);""")]
+    [InlineData("AP0108", "return RunAll<P>(Charges, then: Done, each: Keep);")]
+    [InlineData("AP0108", "return RunAll<P>(Charges, then: [|AllCharged|], each: [|Charged|]);")]
+    [InlineData("AP0108", "return [|Run<Stock>(new Charge(1), then: Charged)|];")]
+    [InlineData("AP0108", "[|EndWith(1)|]; return End();")]
     [InlineData("AP0103", """return Ask<Stock>("a", [|new Charge(1)|], then: Charged);""")]
     [InlineData("AP0104", """Call("cards", [|new Charge(1)|]); return End();""")]
     [InlineData("AP0107", "[|Task.Delay(1)|]; return End();")]
@@ -24,6 +30,10 @@ public sealed class StepTests
             public void Handle(Go go) => MoveTo(First);
             Step First() { {{statements}} }
             Step Charged(Answer<Charge, string> answer) => End();
+            DurableList<Charge> Charges => ListOf<Charge>("charges");
+            Step Start(Charge charge) => EndWith("receipt");
+            Step AllCharged(Answers<Charge, string> answers) => End();
+            void Keep(Answer<Charge, string> answer) { }
             Step Done() => End();
             bool IsDone() => State.HasEnded;
         }

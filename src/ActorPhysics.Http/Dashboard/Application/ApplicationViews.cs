@@ -76,6 +76,8 @@ internal sealed record EntityView(
     string Group,
     StateView? State,
     bool IsPaused,
+    EntityName? Parent,
+    Listing<EntityName> Children,
     Listing<TimerView> Timers,
     Listing<PendingRow> Pending,
     Listing<RunningRow> Running,

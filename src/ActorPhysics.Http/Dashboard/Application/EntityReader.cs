@@ -45,6 +45,8 @@ internal sealed class EntityReader(EntityShards shards)
             shard.Group.Value.ToString(CultureInfo.InvariantCulture),
             details.Row.Version == 0 ? null : ViewOf(details.Row),
             details.IsPaused,
+            details.Parent.IsEmpty ? null : StoredText.NameOf(details.Parent.Span),
+            new([.. details.Children.Select(child => StoredText.NameOf(child.Span))], details.HasMoreChildren ? "It has more children." : null),
             new([.. details.Timers.OrderBy(timer => timer.Due).Select(ViewOf)], details.HasMoreTimers ? "The entity has more timers." : null),
             new(pending, details.HasMorePending ? "The entity owes more." : null),
             owed.ListRunning(),

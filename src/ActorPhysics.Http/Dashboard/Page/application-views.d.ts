@@ -55,6 +55,8 @@ interface EntityView {
   group: string;
   state: StateView | null;
   isPaused: boolean;
+  parent: EntityName | null;
+  children: Listing<EntityName>;
   timers: Listing<TimerView>;
   pending: Listing<PendingRow>;
   running: Listing<RunningRow>;

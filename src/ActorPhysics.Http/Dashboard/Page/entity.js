@@ -19,7 +19,10 @@ export function showEntity(entity) {
   }
 
   render("entity-note", entity.isPaused ? note("This entity is paused. Its timers, messages and calls wait for 'entities resume'.") : null);
-  render("state", ...entity.state ? stateOf(entity.state, entity.group) : [note("This entity does not exist, or has been deleted.")]);
+  render("state",
+    ...entity.state ? stateOf(entity.state, entity.group) : [note("This entity does not exist, or has been deleted.")],
+    entity.parent ? linkTable("Parent", [entity.parent]) : null,
+    ...entity.children.rows.length ? listing(entity.children, "", rows => linkTable("Children", rows)) : []);
   render("timers", ...listing(entity.timers, "It has no timers.", timerTable));
   render("pending", ...listing(entity.pending, "It owes nothing.", pendingTable));
   render("own-running", ...listing(entity.running, "None is running.", runningTable));
@@ -45,6 +48,9 @@ function stateOf({ json, version, bytes, changedAtMs, collections }, group) {
     jsonBlock(json),
   ];
 }
+
+/** @param {string} title @param {EntityName[]} processes */
+const linkTable = (title, processes) => table([title], [], processes.map(name => [entityWithType(name)]));
 
 /** @param {TimerView} timer */
 function timerState({ isDead, isFired, cron, periodMs }) {

@@ -1,0 +1,73 @@
+using System.Buffers.Text;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The maps that the runtime keeps for a process. The machine stores them like any others. See docs/design/children.md.</summary>
+internal static class StepItems
+{
+    /// <summary>Holds the <see cref="StepWorkRow"/>, and what outlasts a step.</summary>
+    public const string Main = "$step";
+
+    /// <summary>Is cleared when the step is left.</summary>
+    public const string Requests = "$step-requests";
+
+    /// <summary>Has a <see cref="Send"/> with only the receiver for each child, in the order of their starts.</summary>
+    public const string Children = "$step-children";
+
+    public const string ProcessKey = "process";
+
+    private const int MaxShownChildren = 50;
+    private const int IdentityBytesInId = 8;
+
+    public static bool IsMap(string name) => name is Main or Requests or Children;
+
+    /// <summary>An item is JSON, so that it can be exported.</summary>
+    public static ByteString Encode(IMessage row) => ByteString.CopyFromUtf8($"\"{row.ToByteString().ToBase64()}\"");
+
+    /// <summary>Null if an import has damaged it.</summary>
+    public static T? TryDecode<T>(ByteString item, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            return item.Span is [(byte)'"', .. var text, (byte)'"'] && Base64.IsValid(text)
+                ? parser.ParseFrom(Convert.FromBase64String(item.ToStringUtf8()[1..^1]))
+                : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    public static string IdOfChild(FanOutRow fanOut, RunningItem item) =>
+        fanOut.HasGivenId ? fanOut.ChildId : $"{fanOut.ChildId}:{Convert.ToHexStringLower(item.Identity.Span[..IdentityBytesInId])}";
+
+    public static ByteString KeyOfChild(FanOutRow fanOut, RunningItem item) =>
+        ByteString.CopyFromUtf8($"{fanOut.ChildType}/{IdOfChild(fanOut, item)}");
+
+    /// <summary>Adds the parent and some children. Those for which the step waits come first.</summary>
+    public static EntityDetails WithLinks(this EntityDetails details, EntityTables tables, ByteString entity)
+    {
+        StepWorkRow process = Read(Main, ProcessKey, limit: 0, StepWorkRow.Parser).FirstOrDefault() ?? new StepWorkRow();
+        ByteString[] children =
+        [
+            .. process.FanOuts.Where(static each => each.HasChildType).SelectMany(each => each.Running.Select(item => KeyOfChild(each, item)))
+                .Union(Read(Children, "", MaxShownChildren + 1, Send.Parser).Select(static link => link.Entity)),
+        ];
+        details.Parent = ByteString.CopyFromUtf8(process.Parent?.Key ?? "");
+        details.Children.Add(children.Take(MaxShownChildren));
+        details.HasMoreChildren = children.Length > MaxShownChildren;
+        return details;
+
+        IEnumerable<T> Read<T>(string map, string from, int limit, MessageParser<T> parser)
+            where T : class, IMessage<T> => details.Row.Collections
+            .Where(each => each.Name == map)
+            .Select(each => new ReadItems { Collection = each.Id, From = ByteString.CopyFromUtf8(from), Limit = limit })
+            .SelectMany(read => ItemRows.Read(tables, entity.Span, read).Items)
+            .Select(item => TryDecode(item.Value, parser))
+            .OfType<T>();
+    }
+}

@@ -1,0 +1,40 @@
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Processes;
+
+/// <summary>The body of the messages by which a process runs its fan-outs and talks to its parent. See docs/design/children.md.</summary>
+/// <param name="Parent">The parent's key, in a message to a child.</param>
+/// <param name="Nonce">A child replies to its start with it.</param>
+/// <param name="IsRepeat">The child may have told its end before.</param>
+/// <param name="Awaited">The tags of the requests that a put-back has brought along.</param>
+internal sealed record StepSignal(ulong Tag = 0, string? Parent = null, ulong Nonce = 0, bool IsRepeat = false, ulong[]? Awaited = null)
+{
+    // To a child. The start is a question, whose one part is the request.
+    public const string Start = "$step-start";
+    public const string Cancel = "$step-cancel";
+    public const string Probe = "$step-probe";
+
+    // To a parent.
+    public const string Started = $"Answer<{Start}>";
+    public const string Ended = "$step-ended";
+
+    // From a process to itself.
+    public const string Next = "$step-next";
+    public const string Dropped = "$step-dropped";
+
+    // Timers.
+    public const string Watch = "$step-watch";
+    public const string Resume = "$step-resume";
+
+    private static readonly Handler Codec = new(typeof(StepSignal)) { Name = StepDue.MessageName };
+
+    public static bool IsName(string name) => name is Start or Cancel or Probe or Started or Ended or Next or Dropped or Watch or Resume;
+
+    public static Handler? FindHandler(string name) => IsName(name) ? Codec : null;
+
+    public static StepSignal In(Message message) => (StepSignal)Codec.Decode(message);
+
+    public Message ToMessage(string name, MessageContext? context, ServiceAnswer? answer = null) =>
+        new() { Name = name, Json = Codec.Encode(this).Json, Context = context, Answer = answer };
+}
