@@ -99,7 +99,8 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         string destination = delivery.Effect.Destination;
         if (!registered.TryGet(destination, out IEffectDeliverer? deliverer) && !configured.TryGet(destination, out deliverer))
         {
-            return DeliveryResult.Failed($"no deliverer for '{destination}' is registered on this node");
+            string reason = $"no deliverer for '{destination}' is registered on this node";
+            return delivery.IsUnknownToBuild ? DeliveryResult.NotStarted(reason) : DeliveryResult.Failed(reason);
         }
 
         using var limit = new CancellationTokenSource(patience, time);

@@ -29,7 +29,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             : throw UnknownType();
 
         // Whatever the version, so that an import can be run again. A deleted entity may still have events to erase.
-        bool isSame = after == before.Bytes && (Repair.PutBack is null || Repair.SameAtVersion == version);
+        bool isSame = JsonEscapes.AreSame(after.Span, before.Bytes.Span) && (Repair.PutBack is null || Repair.SameAtVersion == version);
         if (isSame && !Repair.Erases)
         {
             return (new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }, before);
@@ -116,6 +116,6 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         }
 
         string? problem = state.TryStore(given, Repair.Converts, out ByteString stored);
-        return problem is null ? type.WithStamp(stored) : throw new RefusedException(problem);
+        return problem is null ? type.WithStamp(type.Compact(stored)) : throw new RefusedException(problem);
     }
 }

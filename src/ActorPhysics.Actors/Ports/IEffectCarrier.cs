@@ -28,6 +28,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>What an entity has asked for; null for the effect of a state machine.</summary>
     internal TypedRequest? Request { get; init; }
 
+    /// <summary>Whether an entity waits for the answer to a request whose type this build lacks.</summary>
+    internal bool IsUnknownToBuild => MaxAnswerBytes > 0 && Request is { Type: null };
+
     /// <summary>Null for the effect of a state machine.</summary>
     internal IRunningCall? Call { get; init; }
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -21,14 +22,19 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
 
     /// <summary>A repeating timer that has merely gone on is the same timer.</summary>
     private static bool IsSame(TimerRow stored, TimerRow wanted) =>
-        wanted.Equals(stored is { PeriodMs: 0, Schedule: null } ? stored : new TimerRow(stored) { Due = wanted.Due });
+        Compact(wanted).Equals(Compact(stored is { PeriodMs: 0, Schedule: null } ? stored : new TimerRow(stored) { Due = wanted.Due }));
+
+    /// <summary>Release 0.5.0 stores the same value with escapes.</summary>
+    private static Item Compact(Item item) => new(item) { Value = JsonEscapes.Compact(item.Value) };
+
+    private static TimerRow Compact(TimerRow timer) => new(timer) { Message = { Json = JsonEscapes.Compact(timer.Message.Json) } };
 
     private async Task<bool> HasCollectionsAsync(EntityRow row, CollectionEdits[] wanted)
     {
         foreach (CollectionEdits collection in wanted)
         {
             CollectionRow? stored = row.Collections.FirstOrDefault(each => each.Name == collection.Name && each.IsList == collection.IsList);
-            if (stored?.Count != collection.Items.Count || !await HasItemsAsync(stored.Id, [.. collection.Items]))
+            if (stored?.Count != collection.Items.Count || !await HasItemsAsync(stored.Id, [.. collection.Items.Select(Compact)]))
             {
                 return false;
             }
@@ -43,7 +49,7 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
         while (wanted.Count > 0)
         {
             ItemPage page = await ReadAsync(new EntityRequest { Items = read }, ItemPage.Parser);
-            if (page.Items is not [.., Item last] || !page.Items.All(wanted.Remove))
+            if (page.Items is not [.., Item last] || !page.Items.Select(Compact).All(wanted.Remove))
             {
                 return false;
             }

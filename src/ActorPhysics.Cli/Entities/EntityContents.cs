@@ -1,8 +1,7 @@
 using System.Buffers;
-using System.Buffers.Binary;
-using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -56,7 +55,7 @@ internal static class EntityContents
             json.WriteEndObject();
         }
 
-        return "," + TerminalText.Escape(Encoding.UTF8.GetString(text.WrittenSpan[1..^1]));
+        return "," + TerminalText.Escape(JsonEscapes.Compact(ByteString.CopyFrom(text.WrittenSpan[1..^1])).ToStringUtf8());
     }
 
     /// <summary>Null if the line has none of the members.</summary>
@@ -135,16 +134,9 @@ internal static class EntityContents
     {
         bool isList = member.Value.ValueKind == JsonValueKind.Array;
         IEnumerable<Item> items = isList
-            ? member.Value.EnumerateArray().Select((value, index) => ItemOf(KeyOfIndex(index), value))
+            ? member.Value.EnumerateArray().Select((value, index) => ItemOf(ItemKeys.Of(index), value))
             : member.Value.EnumerateObject().Select(item => ItemOf(ByteString.CopyFromUtf8(Names.Require(item.Name, "item's key")), item.Value));
         return new CollectionEdits { Name = Names.Require(member.Name, "collection's name"), IsList = isList, Items = { items } };
-    }
-
-    private static ByteString KeyOfIndex(long index)
-    {
-        Span<byte> key = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64BigEndian(key, index);
-        return ByteString.CopyFrom(key);
     }
 
     private static Item ItemOf(ByteString key, JsonElement value)

@@ -157,6 +157,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     private static ByteString StateOf(JsonElement state)
     {
         ReadOnlySpan<byte> json = JsonMarshal.GetRawUtf8Value(state);
+        json = json.Length <= EntityRequests.MaxValueBytes ? json : JsonEscapes.Compact(ByteString.CopyFrom(json)).Span;
         return json.Length <= EntityType.MaxOutcomeBytes
             ? ByteString.CopyFrom(OnOneLine(json))
             : throw new FormatException($"The state has {json.Length} bytes, and the limit is {EntityRequests.MaxValueBytes}.");

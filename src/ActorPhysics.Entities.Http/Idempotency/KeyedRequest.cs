@@ -78,7 +78,7 @@ internal sealed class KeyedRequest(HttpContext http, RequestKey key)
     {
         try
         {
-            return ValueCodec.Of(request.GetType(), JsonRole.Request).Encode(request);
+            return ValueCodec.Of(request.GetType(), JsonRole.Request).EncodeEscaped(request);
         }
         catch (Exception fault) when (fault is EntityException or NotSupportedException)
         {
@@ -96,7 +96,9 @@ internal sealed class KeyedRequest(HttpContext http, RequestKey key)
     private object Describe<TRequest>(TRequest request)
     {
         var posted = new Posted<TRequest>($"{http.Request.Method} {http.Request.Path}{http.Request.QueryString}", request);
-        if (TryEncode(posted) is not null)
+
+        // The choice is part of stored fingerprints, so it goes by the size with escapes, as in every release.
+        if (TryEncode(posted) is { Length: <= StoredCodec.MaxValueBytes })
         {
             return posted;
         }

@@ -43,10 +43,11 @@ internal sealed class ResultReceipt<T>(StoredResults results)
             _last = (bytes, result);
         }
 
-        return bytes.Length <= StoredCodec.MaxValueBytes
+        int size = SizeOf(bytes);
+        return size <= StoredCodec.MaxValueBytes
             ? new EncodedResult(bytes)
             : throw new EntityException(
-                EntityFailure.TooLarge, $"The result has {bytes.Length} bytes as stored, and the limit is {StoredCodec.MaxValueBytes}.");
+                EntityFailure.TooLarge, $"The result has {size} bytes as stored, and the limit is {StoredCodec.MaxValueBytes}.");
     }
 
     /// <summary>The request that ran the body gets the very object that it returned.</summary>
@@ -67,6 +68,10 @@ internal sealed class ResultReceipt<T>(StoredResults results)
         }
     }
 
+    /// <summary>Only a tagged text can be longer than the limit.</summary>
+    private static int SizeOf(ByteString stored) =>
+        stored.Length <= StoredCodec.MaxValueBytes ? stored.Length : StoredResults.SizeOf(stored.ToStringUtf8()[1..]);
+
     private static bool IsAboutValue(Exception fault) =>
         fault is JsonException or NotSupportedException or InvalidOperationException or EntityException;
 
@@ -79,7 +84,7 @@ internal sealed class ResultReceipt<T>(StoredResults results)
     {
         var json = new ArrayBufferWriter<byte>();
         bool isWritten = RoundTrip.Attempt(() => Json.Value.Encode(result, json)) is null;
-        return isWritten && json.WrittenCount <= StoredCodec.MaxValueBytes ? ByteString.CopyFrom(json.WrittenSpan) : null;
+        return isWritten && JsonEscapes.Compact(ByteString.CopyFrom(json.WrittenSpan)) is { Length: <= StoredCodec.MaxValueBytes } fit ? fit : null;
     }
 
     private static T ReadJson(ByteString json) =>
@@ -93,7 +98,7 @@ internal sealed class ResultReceipt<T>(StoredResults results)
             return tagged;
         }
 
-        return tagged.Length > StoredCodec.MaxValueBytes || await ComesBackAsAsync(json, text).ConfigureAwait(false) ? json : tagged;
+        return SizeOf(tagged) > StoredCodec.MaxValueBytes || await ComesBackAsAsync(json, text).ConfigureAwait(false) ? json : tagged;
     }
 
     private async Task<bool> ComesBackAsAsync(ByteString json, string text)

@@ -5,6 +5,7 @@ using System.Text.Json;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
+using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Mvc.Abstractions;
@@ -49,6 +50,19 @@ internal sealed class StoredResults(HttpContext http)
 
     public static bool IsResponse(string stored) => stored is [Response, ..];
 
+    /// <summary>The size that the limit counts: without the Base64 and the second escapes of the stored form, which every release reads.</summary>
+    public static int SizeOf(string stored) => stored switch
+    {
+        [Response, .. var json] => SizeOf(JsonSerializer.Deserialize<RecordedResult>(json)!),
+        [Fields, .. var json] => JsonSerializer.Deserialize<Dictionary<string, string>>(json)!.Values.Sum(SizeOf),
+        _ => Encoding.UTF8.GetByteCount(stored),
+    };
+
+    private static int SizeOf(RecordedResult response) =>
+        JsonEscapes.SizeOf(UnsafeByteOperations.UnsafeWrap(response.Body)) + JsonSerializer.SerializeToUtf8Bytes(response.Headers).Length;
+
+    private static string Compact(string json) => JsonEscapes.Compact(ByteString.CopyFromUtf8(json)).ToStringUtf8();
+
     private static bool IsResult(Type type) =>
         type.IsAssignableTo(typeof(IResult)) || type.IsAssignableTo(typeof(IActionResult)) || type.IsAssignableTo(typeof(IConvertToActionResult));
 
@@ -92,7 +106,7 @@ internal sealed class StoredResults(HttpContext http)
             fields[NameOf(field)] = await WriteAsync(field.GetValue(result), field.FieldType).ConfigureAwait(false);
         }
 
-        return JsonSerializer.Serialize(fields);
+        return Compact(JsonSerializer.Serialize(fields));
     }
 
     private string WriteJson(object value, Type declared)
@@ -100,7 +114,7 @@ internal sealed class StoredResults(HttpContext http)
         JsonElement json = JsonSerializer.SerializeToElement(value, declared, JsonOf(http));
         JsonElement again = JsonSerializer.SerializeToElement(json.Deserialize(declared, JsonOf(http)), declared, JsonOf(http));
         return JsonElement.DeepEquals(json, again)
-            ? json.GetRawText()
+            ? Compact(json.GetRawText())
             : throw new NotSupportedException($"{declared.Name} would not come back as it is.");
     }
 

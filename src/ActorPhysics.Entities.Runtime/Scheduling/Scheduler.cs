@@ -139,7 +139,7 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
 
             if (room < 0 && next.Answer is not null)
             {
-                next.Answer = new ServiceAnswer { Failure = "The call has ended, but its answer exceeds limits.max-command-bytes." };
+                LostReplies.Replace(next, _ended[_settling].Attempt.Item, maxCommandBytes);
             }
 
             command.Rows.Add(next);

@@ -55,7 +55,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         using RequestValues.Scope values = item.Call.Message.Context.Enter();
         carrier.Carry(delivery, result =>
         {
-            if (isSetAside)
+            if (isSetAside || result.IsNotStarted)
             {
                 ended(Postpone(item, earlier, result.Reason));
                 return;
@@ -107,7 +107,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
 
         if (call.WantsAnswer)
         {
-            return new AttemptResult(new Settlement { Answer = ServiceAnswers.Encode(call.Judge(result)), Reason = reason }, result.Outcome);
+            return new AttemptResult(LostReplies.SettlementOf(attempt.Item, call.Judge(result), reason), result.Outcome);
         }
 
         return result.Outcome == DeliveryOutcome.Delivered ? AttemptResult.Done() : AttemptResult.Dead(reason) with { Outcome = result.Outcome };

@@ -77,6 +77,10 @@ internal sealed class IndexSearch(StateIndex index, object value)
         {
             // These have the member under another name, or get its initial value.
             scans.Add((new Scan(byValue) { Value = ByteString.CopyFrom(IndexRows.Absent), Limit = EntityRequests.MaxPageRows }, false));
+            if (index.EncodeCompactly(value) is { } compact)
+            {
+                scans.Add((new Scan(byValue) { Value = ByteString.CopyFrom(compact) }, false));
+            }
         }
 
         if (index.AsNumber(value) is { } number && !stamps.All(row => row.Has(index.Meaning.Hashes[0])))

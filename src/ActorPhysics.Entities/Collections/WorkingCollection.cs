@@ -184,7 +184,7 @@ internal sealed class WorkingCollection(
         {
             incomplete[value] = unknown;
         }
-        else if (asLoaded != json && type.Codec.Write(type.Codec.Decode(json.Span)).Json != asLoaded)
+        else if (!JsonEscapes.AreSame(asLoaded.Span, json.Span) && type.Codec.Write(type.Codec.Decode(json.Span)).Json != asLoaded)
         {
             // A new member starts with a value such as Guid.NewGuid(). Only storing it makes the next read agree.
             asLoaded = null;

@@ -3,6 +3,8 @@ using System.Text.Json;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Serialization;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Services;
 
@@ -16,18 +18,25 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
 
     public async Task<DeliveryResult> DeliverAsync(TRequest call, EffectDelivery delivery, CancellationToken cancellation)
     {
-        if (!TryFormatPath(call, out string path))
+        FormattableString? template = service.Path?.Invoke(call);
+        if (!TryFormatPath(template, out string path))
         {
             // Every attempt, under any leader, meets the same value.
             return DeliveryResult.Refused("A value in the path is empty, '.' or '..', and would lead to another address.");
+        }
+
+        if (template is not null && template.GetArguments().Any(HasHalfPair))
+        {
+            // Release 0.5.0 may have sent it with U+FFFD.
+            string reason = $"A value of {typeof(TRequest).Name} in the path '{template.Format}' has half a surrogate pair, which no URL can hold.";
+            return delivery.IsUnderFirstLeader ? DeliveryResult.Refused(reason) : DeliveryResult.InDoubt(reason);
         }
 
         HttpClient client = service.Client();
         using var request = new HttpRequestMessage(service.Method, service.Address ?? AddressOf(client.BaseAddress, path));
         if (HasBody)
         {
-            request.Content =
-                HttpEffectDeliverer.JsonOf(_json is null ? delivery.Effect.Payload : JsonSerializer.SerializeToUtf8Bytes(call, _json.Options));
+            request.Content = HttpEffectDeliverer.JsonOf(BodyOf(call, delivery.Effect.Payload));
         }
 
         service.Configure?.Invoke(call, delivery.IdempotencyKey.ToString(), request);
@@ -57,15 +66,29 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
         : path is "" or ['?', ..] ? new Uri(root, path)
         : new Uri($"{root.GetLeftPart(UriPartial.Path).TrimEnd('/')}/{path.TrimStart('/')}");
 
-    private bool TryFormatPath(TRequest call, out string path)
+    private static bool HasHalfPair(object? value) => ScalarConverters.NeedsExtension(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "");
+
+    private static bool TryFormatPath(FormattableString? template, out string path)
     {
-        FormattableString? template = service.Path?.Invoke(call);
         path = template?.ToString(new Escaper()) ?? "";
 
         // No escape protects these from being resolved as a step through the folders.
         return !SegmentsOf(path).Zip(SegmentsOf(template?.Format ?? "")).Any(each => each.First is "" or "." or ".." && each.First != each.Second);
 
         static string[] SegmentsOf(string text) => text.Split('?')[0].Split('/');
+    }
+
+    /// <param name="ordinary">The body that was fixed by <c>Call</c>.</param>
+    private ReadOnlyMemory<byte> BodyOf(TRequest call, ReadOnlyMemory<byte> ordinary)
+    {
+        if (_json is null)
+        {
+            return ordinary;
+        }
+
+        // A call that release 0.5.0 has queued keeps its U+FFFD, since the service may have seen that under the key.
+        ByteString own = UnsafeByteOperations.UnsafeWrap(JsonSerializer.SerializeToUtf8Bytes(call, _json.Options));
+        return (JsonEscapes.HasReplacement(own.Span) && HalfPairs.MayBeIn(ordinary) ? _json.HalfPairs.Restore(own, call) : own).Memory;
     }
 
     private string? ErrorIn(ReadOnlySpan<byte> body) =>

@@ -3,7 +3,6 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -34,8 +33,8 @@ internal sealed class OutgoingCall
 
     public EffectDelivery ToDelivery(EffectDelivery pending) => pending with
     {
-        Effect = pending.Effect with { Payload = (_rewritten ?? _message.Answer?.Body ?? _message.Json).Memory },
-        MaxAnswerBytes = WantsAnswer ? EntityRequests.MaxValueBytes : 0,
+        Effect = pending.Effect with { Payload = (_rewritten ?? CallBodies.Of(_message)).Memory },
+        MaxAnswerBytes = WantsAnswer ? ServiceAnswers.MaxReadBytes : 0,
         Request = new TypedRequest(_requestType?.ToString() ?? _message.Name, _requestType, _message.Json.Memory),
     };
 

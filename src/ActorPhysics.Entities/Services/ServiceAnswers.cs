@@ -10,12 +10,17 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Services;
 
 /// <summary>Brings the end of a call from its deliverer through the log to the entity's <see cref="Answer{TRequest, TReply}"/>.</summary>
 internal static class ServiceAnswers
 {
+    /// <summary>A service may escape every character, and the limit counts text as UTF-8.</summary>
+    public const int MaxReadBytes = JsonEscapes.EscapeBytes * EntityRequests.MaxValueBytes;
+
+    private const string Remedy = "Keep large data in an object store, and reply with its key.";
     private const int LongestReason = 2000;
 
     // Parts the reason, status and body in the text of a failure, which has no fields of its own for the same cause as AnswerBody.
@@ -40,13 +45,32 @@ internal static class ServiceAnswers
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            return DeliveryResult.InDoubt($"The request was accepted, but the answer cannot be stored: {fault.Message}");
+            string remedy = fault is EntityException { Failure: EntityFailure.TooLarge } ? $" {Remedy}" : "";
+            return DeliveryResult.Delivered.WithLostReply($"The request was accepted, but the answer cannot be stored: {fault.Message}{remedy}");
         }
+    }
+
+    /// <summary>Takes the escapes out of a success that is too large with them. If that does not help, its reply is lost.</summary>
+    public static DeliveryResult Fit(DeliveryResult result)
+    {
+        const int Limit = EntityRequests.MaxValueBytes;
+        if (result is not { Outcome: DeliveryOutcome.Delivered, Answer.Length: > Limit } || result.HasLostReply())
+        {
+            return result;
+        }
+
+        ByteString body = UnsafeByteOperations.UnsafeWrap(result.Answer);
+        body = AnswerBody.Of(result).Form == BodyForm.Text ? body : JsonEscapes.Compact(body);
+        string bound = result.Answer.Length > MaxReadBytes ? "at least " : "";
+        return body.Length <= Limit
+            ? result with { Answer = body.Memory }
+            : result.WithLostReply($"The request was accepted, but the answer has {bound}{body.Length} bytes, and the limit is {Limit}. {Remedy}");
     }
 
     /// <summary>Reads a success under its destination's own options, which the entity's handler does not know.</summary>
     public static DeliveryResult Translate<TReply>(DeliveryResult result, ServiceJson json)
     {
+        result = Fit(result);
         if (result is not { Outcome: DeliveryOutcome.Delivered, Answer.Length: > 0 and <= EntityRequests.MaxValueBytes })
         {
             return result;
@@ -65,14 +89,13 @@ internal static class ServiceAnswers
     /// <param name="last">The result of the call's last attempt.</param>
     public static ServiceAnswer Encode(DeliveryResult last)
     {
-        bool isDelivered = last.Outcome == DeliveryOutcome.Delivered;
-        if (isDelivered && last.Answer.Length <= EntityRequests.MaxValueBytes)
+        last = Fit(last);
+        if (last.Outcome == DeliveryOutcome.Delivered && !last.HasLostReply())
         {
             return new ServiceAnswer { Body = AnswerBody.Of(last).Encode() };
         }
 
-        string reason = isDelivered ? $"The request was accepted, but the answer has more than {EntityRequests.MaxValueBytes} bytes." : last.Reason;
-        string text = reason[..Math.Min(reason.Length, LongestReason)].Replace(Separator, ' ');
+        string text = last.Reason[..Math.Min(last.Reason.Length, LongestReason)].Replace(Separator, ' ');
         if (last.Status is not null || !last.Answer.IsEmpty)
         {
             text = string.Create(CultureInfo.InvariantCulture, $"{text}{Separator}{last.Status}{Separator}{StartOf(last.Answer)}");
@@ -83,6 +106,9 @@ internal static class ServiceAnswers
         failure.Error = last.ErrorOrEmpty();
         return failure;
     }
+
+    /// <summary>The text of a stored failure without its status and body.</summary>
+    public static string ReasonIn(string failure) => failure.Split(Separator, 2)[0];
 
     /// <summary>For an answer that a unit test has made up.</summary>
     public static ServiceAnswer Encode<TRequest, TReply>(Answer<TRequest, TReply> answer)

@@ -31,6 +31,8 @@ internal sealed class ServiceJson(JsonSerializerOptions options)
 
     public JsonSerializerOptions Options { get; } = Completed(options);
 
+    public HalfPairs HalfPairs => field ??= new HalfPairs(Options);
+
     /// <summary>Whether an empty response says all that the type can hold.</summary>
     public bool NeedsNoData(Type reply) =>
         reply == typeof(string) || reply == typeof(object) || _reading.GetTypeInfo(reply) is { Kind: JsonTypeInfoKind.Object, Properties.Count: 0 };

@@ -17,9 +17,10 @@ internal static class ServiceRequests
         ValueCodec codec = CodecOf(request.GetType());
         ByteString stored = Store(request, codec);
         ByteString ordinary = ToOrdinaryJson(request);
-        return ordinary == stored || HoldsAllData(ordinary, stored, codec)
-            ? new Message { Name = name, Json = ordinary }
-            : new Message { Name = name, Json = stored, Answer = new ServiceAnswer { Body = ordinary } };
+        ByteString body = ServiceJson.Default.HalfPairs.Restore(ordinary, request);
+        return CallBodies.Shrink(body == ordinary && (ordinary == stored || HoldsAllData(ordinary, stored, codec))
+            ? new Message { Name = name, Json = body }
+            : new Message { Name = name, Json = JsonEscapes.Compact(stored), Answer = new ServiceAnswer { Body = body } });
     }
 
     /// <exception cref="EntityException">This build would lose a part of the request.</exception>
@@ -47,10 +48,10 @@ internal static class ServiceRequests
     /// <exception cref="EntityException">The request is too large, or System.Text.Json cannot write it.</exception>
     public static ByteString ToOrdinaryJson(object request)
     {
-        byte[] json;
+        ByteString json;
         try
         {
-            json = JsonSerializer.SerializeToUtf8Bytes(request, ServiceJson.Default.Options);
+            json = UnsafeByteOperations.UnsafeWrap(JsonSerializer.SerializeToUtf8Bytes(request, ServiceJson.Default.Options));
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
@@ -59,9 +60,10 @@ internal static class ServiceRequests
         }
 
         const int Limit = EntityRequests.MaxValueBytes;
-        return json.Length <= Limit
-            ? UnsafeByteOperations.UnsafeWrap(json)
-            : throw new EntityException(EntityFailure.TooLarge, $"{Subject()} has {json.Length} bytes of JSON, and the limit is {Limit}.");
+        int bytes = json.Length <= Limit ? json.Length : JsonEscapes.SizeOf(json);
+        return bytes <= Limit
+            ? json
+            : throw new EntityException(EntityFailure.TooLarge, $"{Subject()} has {bytes} bytes of JSON, and the limit is {Limit}.");
 
         string Subject() => $"The request {TypeShape.NameOf(request.GetType())}";
     }
@@ -75,7 +77,7 @@ internal static class ServiceRequests
         const string Role = "The reply ";
         try
         {
-            return codec.Encode(request);
+            return codec.EncodeEscaped(request);
         }
         catch (EntityException fault) when (fault.Message.StartsWith(Role, StringComparison.Ordinal))
         {
@@ -88,7 +90,8 @@ internal static class ServiceRequests
         try
         {
             // A member that the JSON lacks may equal its initial value today, and differ from it tomorrow.
-            return IsPartOf(JsonElement.Parse(stored.Span), JsonElement.Parse(ordinary.Span)) && codec.Encode(codec.Decode(ordinary.Span)) == stored;
+            return IsPartOf(JsonElement.Parse(stored.Span), JsonElement.Parse(ordinary.Span))
+                && codec.EncodeEscaped(codec.Decode(ordinary.Span)) == stored;
         }
         catch (EntityException)
         {

@@ -55,19 +55,25 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
             route.DeliverAsync(needsRequest ? RequestOf<TRequest>(delivery) : default!, delivery, cancellation));
     }
 
-    public Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)
+    public async Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)
     {
         if (RouteOf(delivery.Request) is { } route)
         {
-            return route(delivery, cancellation);
+            try
+            {
+                return await route(delivery, cancellation).ConfigureAwait(false);
+            }
+            catch (UnreadableRequestException fault)
+            {
+                return DeliveryResult.NotStarted($"The call waits for another build. {fault.Message}");
+            }
         }
 
         string types = string.Join(", ", _routes.Keys.Select(type => type.ToString()).Order(StringComparer.Ordinal));
         string reason = $"The destination '{destination}' takes {types}, but not {delivery.Request?.Name ?? "an effect without a type"}.";
 
         // An earlier leader may have had a build that took the request, and a build that does not know the request may soon be replaced.
-        bool isUnknownToBuild = delivery is { MaxAnswerBytes: > 0, Request.Type: null };
-        return Task.FromResult(delivery.IsUnderFirstLeader && !isUnknownToBuild ? DeliveryResult.Refused(reason) : DeliveryResult.Failed(reason));
+        return delivery is { IsUnderFirstLeader: true, IsUnknownToBuild: false } ? DeliveryResult.Refused(reason) : DeliveryResult.NotStarted(reason);
     }
 
     private static async Task<DeliveryResult> CallAsync<TRequest, TReply>(
@@ -107,8 +113,20 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     }
 
     private static TRequest RequestOf<TRequest>(EffectDelivery delivery) => delivery.Request is { } typed
-        ? (TRequest)ServiceRequests.Read(typeof(TRequest), typed.Stored)
+        ? (TRequest)Read(typeof(TRequest), typed)
         : (TRequest)ValueCodec.Of(typeof(TRequest), JsonRole.Request).Decode(delivery.Effect.Payload.Span)!;
+
+    private static object Read(Type type, TypedRequest request)
+    {
+        try
+        {
+            return ServiceRequests.Read(type, request.Stored);
+        }
+        catch (EntityException fault)
+        {
+            throw new UnreadableRequestException(fault);
+        }
+    }
 
     /// <summary>A state machine emits bytes without a type, so its destination must leave no choice.</summary>
     private Route? RouteOf(TypedRequest? request) => request switch
@@ -133,4 +151,7 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
 
         _routes.Add(request, route);
     }
+
+    /// <summary>A function may throw an <see cref="EntityException"/> too, but then it has begun.</summary>
+    private sealed class UnreadableRequestException(EntityException cause) : Exception(cause.Message, cause);
 }

@@ -24,6 +24,9 @@ internal sealed class EntityType
     /// <summary>Of all that one call stores and sends.</summary>
     public const int MaxOutcomeBytes = 768 * 1024;
 
+    // A smaller state would gain too little for a second pass.
+    private const int MinCompactedBytes = 4 * 1024;
+
     private readonly Dictionary<string, Handler> _byName = new(StringComparer.Ordinal);
     private readonly Dictionary<Type, Handler> _byMessage = [];
 
@@ -34,6 +37,7 @@ internal sealed class EntityType
     private readonly bool _hasSteps;
     private readonly byte[] _stamp;
     private readonly StateIndex[] _rebuilt;
+    private readonly string[] _indexedNames;
 
     /// <summary>Describes an entity whose class only the nodes have.</summary>
     /// <param name="state">Null if no state is read.</param>
@@ -61,6 +65,7 @@ internal sealed class EntityType
             OrderedIndexes.Where(index => index.IsUnique).SelectMany(index => index.Members).SelectMany(member => member.KeptMeanings);
         _stamp = Meanings.StampOf([.. Schema.Meanings.Select(meaning => meaning.Hashes[0]), .. extras, .. kept.Distinct()]);
         _rebuilt = Array.FindAll(indexed, member => member.MayBeLeftOut);
+        _indexedNames = [.. indexed.Select(member => member.StoredName).Distinct(StringComparer.Ordinal)];
     }
 
     /// <exception cref="NotSupportedException">The class cannot be an entity.</exception>
@@ -170,7 +175,7 @@ internal sealed class EntityType
 
     /// <summary>Returns what to store, or null if the state has not changed.</summary>
     public ByteString? Save(string id, LoadedState loaded, object state, bool evenIfUnchanged) =>
-        Naming(id, () => loaded.Save(state, evenIfUnchanged)) is { } json ? WithStamp(json) : null;
+        Naming(id, () => loaded.Save(state, evenIfUnchanged)) is { } json ? WithStamp(Compact(json)) : null;
 
     /// <summary>Returns the same state as this build writes it.</summary>
     /// <param name="mayKeepNested">Whether nested objects may have members that this build does not know.</param>
@@ -178,9 +183,10 @@ internal sealed class EntityType
     public ByteString Rewrite(string id, ByteString stored, bool mayKeepNested)
     {
         ReadOnlySpan<byte> bare = StateStamp.Remove(stored.Span);
-        if (bare.Length <= StoredCodec.MaxValueBytes && Graph?.TryRead(bare) is not null)
+        if (bare.Length <= StoredCodec.MaxValueBytes && Graph?.TryRewrite(bare) is { } escaped
+            && Compact(escaped) is { Length: <= StoredCodec.MaxValueBytes } compact)
         {
-            return WithStamp(ByteString.CopyFrom(bare));
+            return WithStamp(compact);
         }
 
         LoadedState state = Load(id, stored);
@@ -194,6 +200,9 @@ internal sealed class EntityType
             ? json
             : throw About(id, new EntityException(EntityFailure.TooLarge, $"The state would grow to {json.Length} bytes."));
     }
+
+    /// <summary>Gives a state its stored spelling. Shards index the raw JSON of a member, so indexed ones keep their escapes.</summary>
+    public ByteString Compact(ByteString escaped) => escaped.Length < MinCompactedBytes ? escaped : JsonEscapes.CompactExcept(escaped, _indexedNames);
 
     public ByteString WithStamp(ByteString state)
     {

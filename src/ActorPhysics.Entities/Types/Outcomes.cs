@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -64,6 +65,8 @@ internal static class Outcomes
         {
             RepeatedWork.RemoveFrom(outcome);
         }
+
+        CallBodies.FitTo(outcome, machineVersion);
     }
 
     public static CallReply ReplyOf(Exception fault)

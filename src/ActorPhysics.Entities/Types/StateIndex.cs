@@ -96,6 +96,12 @@ internal sealed class StateIndex : IndexedMember
             : throw new ArgumentException($"{Name} cannot be searched for this value: it is not always stored as the same text.", nameof(value));
     }
 
+    /// <summary>The value as the index holds it for a large state whose writer did not know the index; null if that is no other.</summary>
+    public byte[]? EncodeCompactly(object value) =>
+        value is string or char && ByteString.CopyFromUtf8(JsonOf(value)) is var json && JsonEscapes.Compact(json) is var compact && compact != json
+            ? IndexRows.ValueOf(compact.Span)
+            : null;
+
     public bool Matches(object state, byte[] wanted) => WriteFrom(state) is { } json && Contains(ValuesIn(json), wanted);
 
     /// <summary>False if the member alone shows that the state does not match. Then it does not matter whether the rest can be read.</summary>

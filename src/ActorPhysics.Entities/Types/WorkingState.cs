@@ -55,9 +55,9 @@ internal sealed class WorkingState
                 return null;
             }
 
-            if (_type.Graph.TryWriteChecked(kept, state) is { Length: <= EntityRequests.MaxValueBytes } json)
+            if (_type.Graph.TryWriteChecked(kept, state) is { } escaped && _type.Compact(escaped) is { Length: <= EntityRequests.MaxValueBytes } json)
             {
-                return json.Span.SequenceEqual(StateStamp.Remove(Before.Bytes.Span)) ? null : new StoredState(_type.WithStamp(json), kept);
+                return JsonEscapes.AreSame(json.Span, StateStamp.Remove(Before.Bytes.Span)) ? null : new StoredState(_type.WithStamp(json), kept);
             }
         }
 

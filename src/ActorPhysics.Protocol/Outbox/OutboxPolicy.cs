@@ -113,6 +113,21 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
     [Experimental("APINTERNAL")]
     public string ErrorOrEmpty() => Error ?? "";
 
+    /// <summary>This build cannot make the call, so nothing was sent. An entity's call waits for another build, and uses up no attempt.</summary>
+    [Experimental("APINTERNAL")]
+    public static DeliveryResult NotStarted(string reason) => Failed(reason) with { IsNotStarted = true };
+
+    /// <summary>The call was carried out, so it must not be repeated, but its reply cannot be stored.</summary>
+    [Experimental("APINTERNAL")]
+    public DeliveryResult WithLostReply(string reason) => this with { Reason = reason, IsReplyLost = true };
+
+    [Experimental("APINTERNAL")]
+    public bool HasLostReply() => IsReplyLost;
+
+    internal bool IsNotStarted { get; private init; }
+
+    private bool IsReplyLost { get; init; }
+
     /// <summary>What the deliverer threw, for the log.</summary>
     internal Exception? Fault { get; init; }
 

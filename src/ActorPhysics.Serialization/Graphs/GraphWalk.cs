@@ -55,7 +55,7 @@ public sealed class GraphWalk(int expectedObjects = 0)
     /// <summary>Moves to the value of the next member, which must have this name.</summary>
     internal bool MoveToMember(ref Utf8JsonReader reader, JsonEncodedText name)
     {
-        HasFailed = !(MoveToNext(ref reader) && reader.ValueSpan.SequenceEqual(name.EncodedUtf8Bytes) && reader.Read());
+        HasFailed = !(MoveToNext(ref reader) && IsSameName(reader.ValueSpan, name.EncodedUtf8Bytes) && reader.Read());
         return !HasFailed;
     }
 
@@ -70,6 +70,8 @@ public sealed class GraphWalk(int expectedObjects = 0)
         var seen = new HashSet<object>(Count, ReferenceEqualityComparer.Instance);
         return _objects.Exists(each => !seen.Add(each.Target));
     }
+
+    private static bool IsSameName(ReadOnlySpan<byte> read, ReadOnlySpan<byte> name) => read.SequenceEqual(name) || JsonEscapes.AreSame(read, name);
 
     /// <summary>A record's own equality compares values.</summary>
     private readonly record struct Reference(object Target)

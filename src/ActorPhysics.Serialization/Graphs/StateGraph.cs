@@ -31,8 +31,13 @@ public abstract class StateGraph(StoredCodec codec)
             ? (StateGraph)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(codec.Type), codec, root)!
             : null;
 
-    /// <summary>Returns the kept form of stored JSON. Null unless this build would write it again byte for byte.</summary>
-    public object? TryRead(ReadOnlySpan<byte> json)
+    /// <summary>Returns the kept form of stored JSON. Null unless this build would write it again the same, apart from its escapes.</summary>
+    public object? TryRead(ReadOnlySpan<byte> json) => TryReadAndWrite(json)?.Kept;
+
+    /// <summary>Returns stored JSON in its escaped spelling; null where <see cref="TryRead"/> does.</summary>
+    public ByteString? TryRewrite(ReadOnlySpan<byte> json) => TryReadAndWrite(json)?.Written;
+
+    private (object Kept, ByteString Written)? TryReadAndWrite(ReadOnlySpan<byte> json)
     {
         var walk = new GraphWalk();
         if (_isDistrusted || TryParse(json, walk) is not { } parsed)
@@ -42,13 +47,13 @@ public abstract class StateGraph(StoredCodec codec)
 
         // This finds the values that need the general way.
         object kept = Keep(parsed, before: null, walk);
-        if (walk.HasFailed || TryWrite(kept) is not { } written || !json.SequenceEqual(written.Span))
+        if (walk.HasFailed || TryWrite(kept) is not { } written || !JsonEscapes.AreSame(json, written.Span))
         {
             return null;
         }
 
         _isDistrusted = _isDistrusted || (IsSampled(ref _reads) && !IsFaithful(written, kept, parsed));
-        return _isDistrusted ? null : kept;
+        return _isDistrusted ? null : (kept, written);
     }
 
     /// <summary>Returns a state for a handler; null if it must be decoded.</summary>
@@ -56,7 +61,7 @@ public abstract class StateGraph(StoredCodec codec)
     public object? TryCopy(object kept, Func<ByteString> json, out GraphWalk objects)
     {
         objects = new GraphWalk(_lastObjects);
-        _isDistrusted = _isDistrusted || (IsSampled(ref _copies) && TryWrite(kept) != json());
+        _isDistrusted = _isDistrusted || (IsSampled(ref _copies) && !JsonEscapes.AreSame((TryWrite(kept) ?? ByteString.Empty).Span, json().Span));
         object? copy = _isDistrusted ? null : Copy(kept, objects);
         _lastObjects = Math.Min(objects.Count, MaxExpectedObjects);
         return copy;

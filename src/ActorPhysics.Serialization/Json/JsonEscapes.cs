@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using Google.Protobuf;
 
 namespace ActorPhysics.Serialization;
@@ -16,10 +17,43 @@ public static class JsonEscapes
 
     public static ByteString Compact(ByteString json) => MayHaveEscapes(json.Span) ? Compact(json.Span, keepsPlus: false) : json;
 
+    /// <summary>Leaves the values of some top-level members of an object as they are.</summary>
+    public static ByteString CompactExcept(ByteString document, IReadOnlyCollection<string> members)
+    {
+        ReadOnlySpan<byte> json = document.Span;
+        if (members.Count == 0 || !MayHaveEscapes(json))
+        {
+            return Compact(document);
+        }
+
+        byte[] output = ArrayPool<byte>.Shared.Rent(json.Length);
+        int read = 0;
+        int written = 0;
+        var reader = new Utf8JsonReader(json);
+        reader.Read();
+        for (int left = members.Count; left > 0 && reader.Read() && reader.TokenType == JsonTokenType.PropertyName;)
+        {
+            bool isKept = members.Contains(reader.GetString(), StringComparer.Ordinal);
+            int start = (int)reader.BytesConsumed;
+            reader.Skip();
+            if (isKept)
+            {
+                written += Compact(json[read..start], output.AsSpan(written), keepsPlus: false);
+                read = (int)reader.BytesConsumed;
+                json[start..read].CopyTo(output.AsSpan(written));
+                written += read - start;
+                left--;
+            }
+        }
+
+        written += Compact(json[read..], output.AsSpan(written), keepsPlus: false);
+        ByteString compact = ByteString.CopyFrom(output, 0, written);
+        ArrayPool<byte>.Shared.Return(output);
+        return compact;
+    }
+
     /// <summary>The size that limits count.</summary>
     public static int SizeOf(ByteString json) => Compact(json).Length;
-
-    public static bool MayHaveEscapes(ReadOnlySpan<byte> json) => json.IndexOf("\\u"u8) >= 0;
 
     /// <summary>Whether two documents that we have written differ at most in their spelling.</summary>
     public static bool AreSame(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
@@ -85,8 +119,10 @@ public static class JsonEscapes
         return false;
     }
 
+    private static bool MayHaveEscapes(ReadOnlySpan<byte> json) => json.IndexOf(@"\u"u8) >= 0;
+
     /// <summary>Returns the number of bytes written, which is at most that of the input.</summary>
-    internal static int Compact(ReadOnlySpan<byte> json, Span<byte> output, bool keepsPlus = false)
+    private static int Compact(ReadOnlySpan<byte> json, Span<byte> output, bool keepsPlus)
     {
         int written = 0;
         while (!json.IsEmpty)

@@ -41,20 +41,25 @@ internal static class LibraryOptions
         return options.GetTypeInfo(type);
     }
 
-    /// <summary>What to write if one of these types, which cannot be stored member by member, is a library's.</summary>
-    /// <param name="refused">The outermost first.</param>
-    public static string RemedyFor(IEnumerable<Type> refused)
+    /// <summary>What to write if the types in a layout that cannot be stored member by member are a library's.</summary>
+    public static string RemedyFor(Layout root, Func<Type, bool> isRefused)
     {
-        Type? type = refused.FirstOrDefault(each => !each.IsArray && !TypeShape.IsBaseLibrary(each) && !RefersTo(each.Assembly, "ActorPhysics."));
+        IEnumerable<Layout> held = root.Reach.Where(each => !IsOfLibrary(each.Shape.Type))
+            .SelectMany(each => each.Members.Select(member => member.Value).OfType<Layout>().Concat(each.Items));
+        Type[] types = [.. held.Prepend(root).Select(each => each.Shape.Type).Distinct().Where(IsOfLibrary).Where(isRefused)];
+        Assembly? library = types.FirstOrDefault()?.Assembly;
+        IEnumerable<string> names = types.Where(each => each.Assembly == library).Select(TypeShape.NameOf).DefaultIfEmpty("LibraryType");
         PropertyInfo? offered = null;
-        _ = RoundTrip.Attempt(() => offered = type?.Assembly.GetExportedTypes()
+        _ = RoundTrip.Attempt(() => offered = library?.GetExportedTypes()
             .SelectMany(each => each.GetProperties(BindingFlags.Static | BindingFlags.Public))
             .FirstOrDefault(each => each.PropertyType == typeof(JsonSerializerOptions)));
         string holder = offered?.DeclaringType!.Name ?? "LibraryJson";
         return "To store a library's type through its own JSON options, write "
             + $"[assembly: StoredWithOptions(typeof({holder}), nameof({holder}.{offered?.Name ?? "Options"}), "
-            + $"typeof({(type is null ? "LibraryType" : TypeShape.NameOf(type))}))].";
+            + $"{string.Join(", ", names.Select(name => $"typeof({name})"))})].";
     }
+
+    private static bool IsOfLibrary(Type type) => !type.IsArray && !TypeShape.IsBaseLibrary(type) && !RefersTo(type.Assembly, "ActorPhysics.");
 
     private static string NameOf(StoredWithOptionsAttribute declaration) => $"{declaration.Holder.Name}.{declaration.Member}";
 

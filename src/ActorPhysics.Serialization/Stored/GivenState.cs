@@ -20,13 +20,13 @@ public sealed class GivenState(StoredCodec codec, int? form)
     /// <returns>Why the state is refused; null if it is not.</returns>
     public string? TryStore(ByteString given, bool converts, out ByteString stored)
     {
-        if (given.Length <= StoredCodec.MaxValueBytes && !MayHaveStrayNull(given.Span) && codec.Graph?.TryRead(given.Span) is not null)
+        if (given.Length <= StoredCodec.MaxValueBytes && !MayHaveStrayNull(given.Span) && codec.Graph?.TryRewrite(given.Span) is { } escaped)
         {
-            stored = given;
+            stored = escaped;
             return null;
         }
 
-        stored = codec.Encode(codec.Decode(given.Span, out ReadContext reading, IsByHand));
+        stored = codec.EncodeEscaped(codec.Decode(given.Span, out ReadContext reading, IsByHand));
         return reading switch
         {
             { Unknown: [var unknown, ..] } => UnknownMember(unknown),

@@ -37,7 +37,7 @@ public readonly struct LoadedState
 
     private UnknownMember? Nested => Array.Find(Unknown, each => each.Holder is not null);
 
-    /// <summary>Returns the JSON to store, or null if the state has not changed.</summary>
+    /// <summary>Returns the JSON to store in its escaped spelling, or null if the state has not changed.</summary>
     /// <param name="evenIfUnchanged">For a new entity that has only set a timer, and for the sweep.</param>
     /// <exception cref="Exception">The state cannot be stored.</exception>
     public ByteString? Save(object state, bool evenIfUnchanged)
@@ -45,8 +45,11 @@ public readonly struct LoadedState
         StoredDocument document = Write(state);
         bool isUnchanged = !evenIfUnchanged && document.Json == _asLoaded && LoadsAlikeAgain();
 
+        const int Limit = StoredCodec.MaxValueBytes;
+        int maxBytes = _asLoaded.Length <= Limit ? Limit : Math.Max(Limit, JsonEscapes.SizeOf(_asLoaded));
+
         // This also finds a change that the JSON does not show.
-        ByteString json = _codec.Finish(document, Math.Max(_asLoaded.Length, StoredCodec.MaxValueBytes));
+        ByteString json = _codec.FinishEscaped(document, maxBytes);
         return isUnchanged ? null : WithUnknownMembers(json);
     }
 
@@ -74,7 +77,7 @@ public readonly struct LoadedState
     private StoredDocument Write(object state) => _codec.Write(state, Unknown is [] ? 0 : _reading!.Trailer.StringOrder);
 
     /// <summary>An initial value such as <c>Guid.NewGuid()</c> must be stored once a handler has seen it.</summary>
-    private bool LoadsAlikeAgain() => StateStamp.Remove(_stored.Span).SequenceEqual(_asLoaded.Span) || Write(Load(out _)).Json == _asLoaded;
+    private bool LoadsAlikeAgain() => JsonEscapes.AreSame(StateStamp.Remove(_stored.Span), _asLoaded.Span) || Write(Load(out _)).Json == _asLoaded;
 
     private ByteString WithUnknownMembers(ByteString changed)
     {

@@ -43,6 +43,7 @@ internal sealed class PlainDocuments(StoredTypes types)
         JsonValueKind.Object => initial.EnumerateObject().All(each => IsComputed(each.Value) || stored.TryGetProperty(each.Name, out _))
             && stored.EnumerateObject().Where(each => each.Name is not (StoredObject.IdName or "$id"))
                 .All(each => initial.TryGetProperty(each.Name, out JsonElement own) && LooksLike(own, each.Value)),
+        JsonValueKind.String => JsonElement.DeepEquals(initial, stored),
         _ => initial.GetRawText() == stored.GetRawText(),
     };
 

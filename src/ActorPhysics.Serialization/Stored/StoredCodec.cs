@@ -71,6 +71,9 @@ public abstract class StoredCodec
     /// <exception cref="Exception">The value is too large, or would not come back as it is.</exception>
     public ByteString Encode(object? value, int maxBytes = MaxValueBytes) => Finish(Write(value), maxBytes);
 
+    /// <summary>As <see cref="Encode"/>, in the escaped spelling of <see cref="JsonEscapes"/>. The limit still counts the compact one.</summary>
+    public ByteString EncodeEscaped(object? value) => FinishEscaped(Write(value), MaxValueBytes);
+
     /// <summary>Equal requests have equal bytes, in every process.</summary>
     public ByteString EncodeCanonically(object request) => WithoutDefaults(Write(request, isCanonical: true).Json);
 
@@ -89,14 +92,18 @@ public abstract class StoredCodec
     }
 
     /// <inheritdoc cref="Encode"/>
-    public ByteString Finish(StoredDocument document, int maxBytes)
+    public ByteString Finish(StoredDocument document, int maxBytes) => JsonEscapes.Compact(FinishEscaped(document, maxBytes));
+
+    /// <inheritdoc cref="EncodeEscaped"/>
+    internal ByteString FinishEscaped(StoredDocument document, int maxBytes)
     {
         try
         {
             ByteString json = WithoutDefaults(document.Verify());
-            return json.Length <= maxBytes
+            int bytes = json.Length <= maxBytes ? json.Length : JsonEscapes.SizeOf(json);
+            return bytes <= maxBytes
                 ? json
-                : throw Fail(CodecFailure.TooLarge, $"{Subject} has {json.Length} bytes of JSON, and the limit is {maxBytes}.");
+                : throw Fail(CodecFailure.TooLarge, $"{Subject} has {bytes} bytes of JSON, and the limit is {maxBytes}.");
         }
         catch (Exception fault) when (fault is NotSupportedException or CodecException)
         {
@@ -146,7 +153,7 @@ public abstract class StoredCodec
     private string? FindMemberProblem()
     {
         return ProblemOf(Type) is { } problem
-            ? $"{problem} {LibraryOptions.RemedyFor(Layout.Reach.Select(each => each.Shape.Type).Where(each => ProblemOf(each) is not null))}"
+            ? $"{problem} {LibraryOptions.RemedyFor(Layout, each => ProblemOf(each) is not null)}"
             : null;
 
         string? ProblemOf(Type type) => Types.Contract.ProblemOf(type) ?? Types.Contract.UntypedMemberOf(type);

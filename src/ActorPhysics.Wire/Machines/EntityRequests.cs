@@ -161,11 +161,16 @@ internal static class EntityRequests
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
                 : 1;
-            version = Math.Max(version, needed);
+            version = Math.Max(version, HasPackedCall(outcome) ? LongCallsVersion : needed);
         }
 
         return command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion : version;
     }
+
+    /// <summary>A leader of an earlier release would send another body for such a call, under the same key.</summary>
+    public static bool HasPackedCall(Outcome outcome) =>
+        (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.Message is { IsPacked: true }))
+        || outcome.PutBack?.Awaited.Any(static work => work.Send.Message.IsPacked) == true;
 
     /// <summary>Null if the bytes are no valid call.</summary>
     public static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>

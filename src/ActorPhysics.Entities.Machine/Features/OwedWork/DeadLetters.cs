@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -27,8 +28,19 @@ internal static class DeadLetters
         // A forced requeue of its cause may have made it again.
         Remove(tables, key);
         var dead = new DeadRow { Item = item, GivenUpAt = now.UnixMilliseconds, Reason = end.Reason, IsInDoubt = end.IsInDoubt };
+        dead.IsAnswered = end.HasLostReply;
         tables.Put(key, DeadLetterErasures.IsOfErased(tables, key, dead) ? DeadLetterErasures.WithoutData(dead) : dead);
         tables.Queues.Change(item.Queue).Dead++;
+    }
+
+    /// <summary>The letter lacks the request and its step's tag, since it is only there to be seen and dropped.</summary>
+    public static void NoteLostReply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem call, Settlement end)
+    {
+        if (end.HasLostReply && context.MachineVersion >= EntityRequests.LongCallsVersion)
+        {
+            var named = new EntityCall { Key = call.Call.Key, Message = new Message { Name = call.Call.Message.Name } };
+            Add(tables, entity, new OwedItem(call) { Call = named }, end, context.Time);
+        }
     }
 
     public static void Remove(EntityTables tables, ReadOnlySpan<byte> key)
@@ -53,7 +65,7 @@ internal static class DeadLetters
         foreach (byte[] key in keys)
         {
             DeadRow dead = tables.Find(key, DeadRow.Parser)!;
-            if (!filter.Matches(ToEffect(key, dead)) || (action != DeadLetterAction.Drop && DeadLetterErasures.IsOfErased(tables, key, dead)))
+            if (!filter.Matches(ToEffect(key, dead)) || (action != DeadLetterAction.Drop && !CanBeRequeued(tables, key, dead)))
             {
                 continue;
             }
@@ -84,6 +96,9 @@ internal static class DeadLetters
 
         return change;
     }
+
+    private static bool CanBeRequeued(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead) =>
+        !dead.IsAnswered && !DeadLetterErasures.IsOfErased(tables, key, dead);
 
     /// <summary>A message whose receiver has answered that it cannot know has no time of sending any more.</summary>
     private static bool IsBeyondReceipts(DeadRow dead, LogTime now) =>

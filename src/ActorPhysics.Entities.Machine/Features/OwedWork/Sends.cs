@@ -106,6 +106,7 @@ internal static class Sends
         }
         else if (end.Answer is { } answer)
         {
+            DeadLetters.NoteLostReply(tables, context, entity, item, end);
             answer.Name = item.Name;
             Answer(tables, context, entity, item, WithAnswer(item.Call.Message, item.Call.Message.Name, answer));
         }

@@ -1,0 +1,69 @@
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Services;
+
+/// <summary>
+/// Stores the body of a call without its escapes. Invariant: the other system gets the same bytes for a request from every release that takes it,
+/// because it may refuse a key that comes back with another body. See docs/design/stored-form.md.
+/// </summary>
+internal static class CallBodies
+{
+    private const int MinPackedBytes = 1024;
+
+    /// <summary>What the other system gets.</summary>
+    public static ByteString Of(Message call) => call.IsPacked ? JsonEscapes.Unpack(StoredIn(call)) : StoredIn(call);
+
+    /// <param name="call">With its body in the escaped spelling.</param>
+    public static Message Shrink(Message call)
+    {
+        ByteString body = StoredIn(call);
+        if (body.Length > EntityRequests.MaxValueBytes)
+        {
+            // No earlier release has sent this request.
+            Store(call, JsonEscapes.Compact(body), isPacked: false);
+        }
+        else if (body.Length >= MinPackedBytes && JsonEscapes.TryPack(body) is { } packed)
+        {
+            Store(call, packed, isPacked: true);
+        }
+
+        return call;
+    }
+
+    /// <summary>Unpacks the calls for a shard before version 14. If they do not fit then, the shard refuses them until it has that version.</summary>
+    public static void FitTo(Outcome outcome, int machineVersion)
+    {
+        if (machineVersion >= EntityRequests.LongCallsVersion || !EntityRequests.HasPackedCall(outcome))
+        {
+            return;
+        }
+
+        IEnumerable<Send> sends = outcome.Sends.Concat(outcome.PutBack?.Awaited.Select(work => work.Send) ?? []);
+        (Message Call, ByteString Body)[] calls =
+            [.. from send in sends where send.Message is { IsPacked: true } select (send.Message, Of(send.Message))];
+        int flagBytes = new Message { IsPacked = true }.CalculateSize();
+        if (outcome.CalculateSize() + calls.Sum(each => each.Body.Length - StoredIn(each.Call).Length - flagBytes) <= EntityType.MaxOutcomeBytes)
+        {
+            Array.ForEach(calls, each => Store(each.Call, each.Body, isPacked: false));
+        }
+    }
+
+    private static ByteString StoredIn(Message call) => call.Answer?.Body ?? call.Json;
+
+    private static void Store(Message call, ByteString body, bool isPacked)
+    {
+        call.IsPacked = isPacked;
+        if (call.Answer is null)
+        {
+            call.Json = body;
+        }
+        else
+        {
+            call.Answer.Body = body;
+        }
+    }
+}
