@@ -75,10 +75,10 @@ internal sealed class AttemptReporter(NodeCore node, EntityCaller caller, Action
         Settlement report = open.NextReport();
         if (report.Answer is not null && RoomBeside(report) < 0)
         {
-            report.Answer = new ServiceAnswer { Failure = "The call has ended, but its answer exceeds limits.max-command-bytes." };
-            node.Failures.Report($"Delivery to '{open.Attempt.Item.Queue}'", "answer too large", report.Answer.Failure, fault: null);
+            LostReplies.Replace(report, open.Attempt.Item, node.Options.Limits.MaxCommandBytes);
         }
 
+        LostReplies.Report([report], node.Failures);
         return report;
     }
 

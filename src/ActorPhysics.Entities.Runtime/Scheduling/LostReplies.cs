@@ -34,9 +34,9 @@ internal static class LostReplies
         end.Reason = DeadLetters.Describe(call, reason);
     }
 
-    public static void Report(Settlements settlements, IFailureLog failures)
+    public static void Report(IEnumerable<Settlement> settlements, IFailureLog failures)
     {
-        foreach (Settlement end in settlements.Rows.Where(static each => each.HasLostReply))
+        foreach (Settlement end in settlements.Where(static each => each.HasLostReply))
         {
             failures.Report("Storing the reply of a call", "lost reply", end.Reason, fault: null);
         }

@@ -211,7 +211,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
         if (term.Scheduler.TakeSettlements(Math.Min(MaxSettlementBytes, _node.Options.Limits.MaxCommandBytes)) is { } settlements)
         {
-            LostReplies.Report(settlements, _node.Failures);
+            LostReplies.Report(settlements.Rows, _node.Failures);
             _runtime.TellShard(_replica.Group, CommandKind.SettleOwed, EntityRequests.Encode(settlements), answer =>
             {
                 if (answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest)

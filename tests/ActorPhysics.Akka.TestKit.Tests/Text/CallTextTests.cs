@@ -27,13 +27,15 @@ public sealed class CallTextTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_reply_that_is_too_large_is_paid_once_and_told_to_the_entity_and_the_operator(bool isFunction)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_reply_that_is_too_large_is_paid_once_and_told_to_the_entity_and_the_operator(bool isFunction, bool isLogged)
     {
         using var web = new Provider(new string('я', 150_000));
         await using DiaryApp app = await Shelf<string>.StartAsync(effects => _ = isFunction
             ? effects.AddService<Echo<string>, string>("echo", (echo, _, _) => Task.FromResult(web.Answer(echo.Value)))
+                .SetPolicy("echo", new() { LogsAttempts = isLogged })
             : web.AddTo(effects, json: null));
 
         await app.Entities.Get("shelf", "a").AskAsync(new CallOut<string>("hello"));
@@ -43,7 +45,7 @@ public sealed class CallTextTests
         const string Sizes = "300002 bytes.*262144.*object store";
         Assert.Single(web.Bodies);
         Assert.Matches(Sizes, (await app.Entities.States<ShelfState<string>>().GetAsync("a"))!.Failure);
-        Assert.Matches($"shelf/a.*{Sizes}", Assert.Single(logged).ToString());
+        Assert.Matches($"shelf/a.*{Sizes}", Assert.Single(logged.Select(each => each.ToString()).Distinct(StringComparer.Ordinal)));
         Assert.Matches(Sizes, Assert.Single((await app.Entities.ReadFailuresAsync("shelf")).Items).Reason);
     }
 

@@ -33,6 +33,24 @@ public sealed class TextPositionTests
     }
 
     [Fact]
+    public async Task Such_a_type_can_be_a_checkpoint()
+    {
+        await using DiaryApp app = await Shelf<Letter>.StartAsync(effects => effects.AddService<Echo<Letter>, Letter>("echo", async (echo, call) =>
+        {
+            Letter? earlier = call.ReadCheckpoint<Letter>();
+            await call.SaveCheckpointAsync(echo.Value);
+            return earlier ?? throw new RetryLaterException(TimeSpan.FromMinutes(1), "busy");
+        }));
+        EntityRef shelf = app.Entities.Get("shelf", "a");
+
+        await shelf.AskAsync(new CallOut<Letter>(Letter.Of("<я>")));
+        await app.WaitAsync(allowFailures: true);
+        await app.AdvanceAsync(TimeSpan.FromHours(1));
+
+        Assert.Equal($"{Letter.Of("<я>")}", $"{await shelf.ReadListAsync<Letter>("list").SingleAsync()}");
+    }
+
+    [Fact]
     public async Task A_tester_copies_such_a_type_and_refuses_what_its_options_would_lose()
     {
         var shelf = new EntityTester<Shelf<Letter>, ShelfState<Letter>>("a");

@@ -367,7 +367,7 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
                 "stored" => Bytes(http, 422, "text/plain", [], ("Idempotency-Stored", "true")),
                 "unavailable" => throw new EntityException(EntityFailure.UnknownRequest, "another build"),
                 "gzip" => Bytes(http, 200, "application/json", [0x1F, 0x8B, 0x08], ("Content-Encoding", "gzip")),
-                "long utf-16" => Bytes(http, 200, "text/plain; charset=utf-16", Encoding.Unicode.GetBytes(new string('x', 200_000))),
+                "long utf-16" => Bytes(http, 200, "text/plain; charset=utf-16", Encoding.Unicode.GetBytes(new string('x', 800_000))),
                 "echo" => Results.Text(request.GetRawText()),
                 "refused" => throw new RefusedException("no money"),
                 "reused" => throw new EntityException(EntityFailure.KeyReused, "another request"),
