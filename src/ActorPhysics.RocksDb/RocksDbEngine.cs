@@ -46,7 +46,11 @@ internal sealed class RocksDbEngine : IStoreEngine
     private SharedOptions? _shared;
     private int _open;
 
-    public string? Obstacle => Native.IsLoaded ? null : $"RocksDB's native library for {RuntimeInformation.RuntimeIdentifier} is not beside the program, or cannot be loaded";
+    public string? Obstacle => Native.IsLoaded
+        ? null
+        : $"RocksDB's native library for {RuntimeInformation.RuntimeIdentifier} is not beside the program, or cannot be loaded. "
+            + "It exists for Linux and macOS on x64 and Arm64, and for Windows on x64. "
+            + "On Windows for Arm, use WSL, or run as x64 with 'dotnet run --arch x64 --self-contained'";
 
     public bool IsImmutable(string fileName) => fileName.EndsWith(".sst", StringComparison.Ordinal);
 
