@@ -42,6 +42,7 @@ public sealed class TemplateRuleTests
         Assert.Contains("\"Default\": \"Information\"", File.ReadAllText(Path.Combine(Template, "appsettings.json")), StringComparison.Ordinal);
 
     [Theory]
+    [InlineData("empty")]
     [InlineData("entity")]
     [InlineData("machine")]
     public void A_new_service_asks_for_TLS_off_loopback(string kind) =>

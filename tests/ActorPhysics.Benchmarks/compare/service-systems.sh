@@ -23,7 +23,7 @@ create_template() { # name, options of the template
   echo '<Project />' | tee "$builds/Directory.Build.targets" > "$builds/Directory.Packages.props"
   rm -rf "$builds/hive" "$builds/$1"/*.cs "$builds/$1/deploy"
   dotnet new install "$repository/src/ActorPhysics.Templates/content" "${hive[@]}" > /dev/null
-  dotnet new actorphysics --name Service --output "$builds/$1" --checkout "$repository" --force --no-update-check "${@:2}" "${hive[@]}" > /dev/null
+  dotnet new actorphysics --name Service --cluster-name bank --output "$builds/$1" --checkout "$repository" --force --no-update-check "${@:2}" "${hive[@]}" > /dev/null
   replace "$builds/$1/Program.cs" 'AddActorPhysics("bank", physics' 'AddActorPhysics("bank", beforeNode: (akka, _) =>
     akka.AddHocon(builder.Configuration["Hocon"] ?? "", HoconAddMode.Prepend), configure: physics'
   echo 'global using Akka.Hosting;' > "$builds/$1/Usings.cs"
