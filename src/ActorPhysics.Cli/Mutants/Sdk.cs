@@ -28,7 +28,7 @@ internal static class Sdk
         .Where(path => Path.GetFileName(path) != "System.Linq.Async.dll") // It repeats the framework's operators, which makes their calls ambiguous.
         .Where(path => Path.GetFileName(path).Split('.')[0] switch
         {
-            "System" or "Microsoft" or "Cronos" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib" => true,
+            "System" or "Microsoft" or "AWSSDK" or "Cronos" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib" => true,
             "Akka" or "DotNetty" or "Hyperion" or "LanguageExt" or "Newtonsoft" or "Reactive" or "linq2db" => withAkka,
             _ => false,
         });
