@@ -20,7 +20,7 @@ public sealed record EntityRead(string Type, string Id, EntityReadKind Kind);
 /// <summary>What a caller would see of an entity.</summary>
 public enum EntityReadKind
 {
-    /// <summary>Its state, by a read, list, query, count or watch, or the items of its maps and lists.</summary>
+    /// <summary>Its state, by a read, list, query, count or watch, the items of its maps and lists, or the progress of its calls.</summary>
     State = 0,
 
     /// <summary>Its events.</summary>

@@ -76,6 +76,20 @@ public sealed class ProgressTests
     }
 
     [Fact]
+    public void A_reader_that_comes_before_the_refill_gets_no_earlier_call_after_the_running_one()
+    {
+        EndStamp first = Finish(1, "a");
+        Pass(seconds: 1);
+        ChangeLeader();
+        Assert.Equal("", Read());
+
+        Report(2, "b");
+        Assert.Equal("Reset b", Read());
+        Finish(1, "a", first);
+        Assert.Equal("", Read());
+    }
+
+    [Fact]
     public void A_superseded_attempt_is_dismissed()
     {
         Report(1, "a");

@@ -50,7 +50,12 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
     public ProgressPage Read(FollowProgress read, CallsView view)
     {
         Use(view);
-        ProgressCursor cursor = read.Cursor?.Clone() ?? new ProgressCursor { EndedThrough = StartOf(read, view) };
+        ProgressCursor cursor = read.Cursor?.Clone() ?? new ProgressCursor { CameAt = Pass(NextStamp(view) - 1) };
+        if (cursor.CameAt != 0)
+        {
+            ChooseStart(read, cursor);
+        }
+
         bool mayBeRefilled = view.Now.Since(_createdAt) < ProgressTimes.Patience && cursor.EndedThrough >= Before(view.TimeMs, 3 * RetentionMs);
         if (cursor.EndedThrough >= _lastEnd)
         {
@@ -184,16 +189,18 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
 
     private ulong NextStamp(CallsView view) => Math.Max(view.TimeMs, Math.Max(_lastEnd, _passed) + 1);
 
-    /// <summary>A new reader gets the running calls, or else the one that has ended last.</summary>
-    private ulong StartOf(FollowProgress read, CallsView view)
+    /// <summary>A new reader gets the running calls, or else the one that has ended last. A new leader may learn of those only later.</summary>
+    private void ChooseStart(FollowProgress read, ProgressCursor cursor)
     {
-        ReportedCall[] wanted = [.. Calls.Where(call => ProgressPager.Wants(read, call))];
-        if (Array.Exists(wanted, call => call.End is null))
+        if (Calls.Where(call => ProgressPager.Wants(read, call)).Max(call => (ulong?)(call.End?.Own ?? ulong.MaxValue)) is { } latest)
         {
-            return Math.Max(_lastEnd, Pass(Before(view.TimeMs, 1)));
+            cursor.EndedThrough = Math.Max(cursor.EndedThrough, Math.Min(cursor.CameAt, latest - 1));
+            cursor.CameAt = 0;
         }
-
-        return wanted.Length == 0 ? _lastEnd : Before(wanted.Max(call => call.End!.Own), 1);
+        else
+        {
+            cursor.EndedThrough = Math.Max(cursor.EndedThrough, Math.Min(cursor.CameAt, _lastEnd));
+        }
     }
 
     private ulong Pass(ulong stamp)

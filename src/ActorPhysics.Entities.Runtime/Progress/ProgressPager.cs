@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Makes one page for one reader: the pieces of its open calls, then the ends in their order, and then the calls that are new to it.</summary>
+/// <summary>Makes one page for one reader: the pieces of its open calls, then the ends in their order, and then new calls.</summary>
 /// <param name="calls">In the order in which the entity has made them.</param>
 /// <param name="cursor">Is moved along.</param>
 /// <param name="mayBeRefilled">Whether attempts may still bring what a former leader had.</param>
@@ -127,9 +127,9 @@ internal sealed class ProgressPager(IList<ReportedCall> calls, FollowProgress re
         CallPosition? position = PositionOf(call);
         if (position?.Run != call.Source.Run)
         {
-            cursor.Open.Remove(position!);
-            position = new CallPosition { Call = call.Id, Run = call.Source.Run };
-            cursor.Open.Add(position);
+            position ??= Open(call);
+            position.Run = call.Source.Run;
+            position.Offset = 0;
             Add(ProgressKind.Reset, call.Id, call.Source);
         }
 
@@ -161,6 +161,12 @@ internal sealed class ProgressPager(IList<ReportedCall> calls, FollowProgress re
         cursor.Open.Remove(position);
         cursor.EndedThrough = Math.Max(cursor.EndedThrough, stamp);
         Add(ProgressKind.End, position.Call, source);
+    }
+
+    private CallPosition Open(ReportedCall call)
+    {
+        cursor.Open.Add(new CallPosition { Call = call.Id });
+        return cursor.Open[^1];
     }
 
     private CallPosition? PositionOf(ReportedCall call) => cursor.Open.FirstOrDefault(each => each.Call == call.Id);

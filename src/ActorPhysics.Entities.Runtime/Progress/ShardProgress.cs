@@ -75,7 +75,8 @@ internal sealed class ShardProgress(EntityShard shard, HostedGroup group) : ITim
     }
 
     private static bool IsValid(ReportProgress report) =>
-        report is { Source.Lane.Span: [(byte)EntityTable.Lanes, ..], Offset: >= 0 and < long.MaxValue / 2, End: not { Own: > EntityRequests.MaxTime } }
+        report is { Source.Lane.Span: [(byte)EntityTable.Lanes, ..], Offset: >= 0 and < long.MaxValue / 2 }
+        && report.End is not { Own: > EntityRequests.MaxTime }
         && report.Pieces is { Length: <= ProgressReporter.BatchBytes + PieceJson.MaxBytes, Span: [] or [.., PieceJson.LineEnd] };
 
     private static EntityRequest ProbeOf(ByteString key) => new() { Key = key, Receipt = ProgressClient.NoReceipt };

@@ -185,7 +185,7 @@ public sealed class ProgressTests(Stories stories, ITestOutputHelper output) : I
         telling.End.SetResult();
 
         async Task<ulong> AppliedAsync() => (await Task.WhenAll(Enumerable.Range(1, 3).Select(cluster.StatusAsync)))
-            .Max(node => node.Groups.Single(each => each.Group == group).Applied.Value);
+            .Max(node => node.Groups.Single(each => each.Group == group).Replicas[0].Applied.Value);
     }
 
     private static IAsyncEnumerator<CallProgress<string>> Follow(EntityRef story) => story.FollowProgressAsync<string>().GetAsyncEnumerator();
