@@ -31,6 +31,14 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller) : IEffec
             return;
         }
 
+        // The outbox forgets its attempts when the shard takes the call into its store, as a new shard soon does.
+        if (node.Policies.Of(delivery.Effect.Destination).MostAttempts == 1)
+        {
+            DeliveryResult held = DeliveryResult.Failed("A call with one attempt waits until every replica of its shard has reported its version.");
+            _ended.Add((ended, held with { MustRetry = true }));
+            return;
+        }
+
         var outgoing = new OutgoingCall(call, _types.Find(call.Key.Span));
         AttemptHistory? history = outgoing.WantsAnswer ? _histories.GetOrCreateValue(delivery.Effect) : null;
         node.Writes.Carry(outgoing.ToDelivery(delivery) with { History = history }, result =>

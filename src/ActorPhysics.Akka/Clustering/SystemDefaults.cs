@@ -51,7 +51,8 @@ internal static class SystemDefaults
     /// <summary>Whatever the application has set stays; only its lists of roles, shutdown phases and transport adapters are extended.</summary>
     public static Config AddTo(Config application)
     {
-        Config config = TransportGuard.AddTo(FinalSnapshotPhase.AddTo(CallDrainPhase.AddTo(application.WithFallback(Remoting).WithFallback(Threads))));
+        Config withPhases = FinalSnapshotPhase.AddTo(CallDrainPhase.AddTo(application.WithFallback(Remoting).WithFallback(Threads)));
+        Config config = TransportGuard.AddTo(withPhases);
         if (!config.HasPath("akka.remote.default-remote-dispatcher"))
         {
             config = config.WithFallback("akka.remote.use-dispatcher = actorphysics-parallel-remoting");

@@ -1,8 +1,10 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -79,8 +81,13 @@ internal sealed class AttemptRunner : ITimerTarget
 
     public void End(Attempt attempt, AttemptResult result)
     {
-        if (Find(attempt.Record!) is not { } open)
+        if (Find(attempt.Record!) is not { Result: null } open)
         {
+            if (attempt.IsLogged && result.Outcome == DeliveryOutcome.Delivered)
+            {
+                ReportLateSuccess(attempt, "after it was given up, so its result is dropped");
+            }
+
             return;
         }
 
@@ -211,6 +218,10 @@ internal sealed class AttemptRunner : ITimerTarget
             {
                 open.Attempt.Call!.Abort("The attempt was cancelled, because its shard has given it up.");
             }
+            else if (open.HasSucceeded && open.MayBeLost(_node.Loop.Now))
+            {
+                ReportLateSuccess(open.Attempt, "but was silent for effects.max-silence, so its result may be dropped");
+            }
 
             Close(open);
             return;
@@ -227,6 +238,12 @@ internal sealed class AttemptRunner : ITimerTarget
         {
             _reporter.Report(open);
         }
+    }
+
+    private void ReportLateSuccess(Attempt attempt, string fate)
+    {
+        string detail = DeadLetters.Describe(attempt.Item, $"Attempt {attempt.Record!.Number} has succeeded {fate}.");
+        _node.Failures.Report($"Delivery to '{attempt.Item.Queue}'", "late success", $"{EffectIds.Decode(attempt.Item.Id)} {detail}", fault: null);
     }
 
     private void Close(OpenAttempt open)

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -26,15 +27,20 @@ internal sealed class OpenAttempt(Attempt attempt, Scheduler scheduler)
     /// <summary>Null until it has ended.</summary>
     public Settlement? Result { get; private set; }
 
+    public bool HasSucceeded { get; private set; }
+
     public bool HasNews => Result is not null || _savers.Count > 0;
 
     /// <summary>The last third of the silence is for the deliverer to stop, before a leader may begin another attempt.</summary>
     public bool IsCutOff(MonotonicTime now) => now.Since(ConfirmedAt).TotalMilliseconds >= attempt.Record!.MaxSilenceMs * 2.0 / 3;
 
+    public bool MayBeLost(MonotonicTime now) => now.Since(ConfirmedAt).TotalMilliseconds >= attempt.Record!.MaxSilenceMs;
+
     public void End(AttemptResult result, LogTime time)
     {
         SendsHeartbeats = false;
-        Result ??= scheduler.Complete(attempt, result, time);
+        HasSucceeded = result.Outcome == DeliveryOutcome.Delivered;
+        Result = scheduler.Complete(attempt, result, time);
     }
 
     public void AddCheckpoint(ByteString checkpoint, TaskCompletionSource saved)

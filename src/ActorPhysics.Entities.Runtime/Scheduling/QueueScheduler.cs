@@ -81,12 +81,14 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         {
             _logged.Hear(report.Lane, report.Attempt, now);
         }
-        else if (_logged.Remove(report.Lane, report.Attempt))
+        else
         {
-            bool hasFailed = report is { Kind: SettlementKind.Retry } or { Answer.HasFailure: true };
-            _throttle.Note(hasFailed ? DeliveryOutcome.Failed : DeliveryOutcome.Delivered);
+            _logged.Remove(report.Lane, report.Attempt);
         }
     }
+
+    /// <inheritdoc cref="Scheduler.NoteOutcome"/>
+    public void NoteOutcome(DeliveryOutcome outcome) => _throttle.Note(outcome);
 
     /// <summary>The attempt's settlement is applied.</summary>
     public void Release(EntityTables tables, Attempt attempt)

@@ -99,6 +99,9 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         }
     }
 
+    /// <summary>Tells how a logged attempt has ended, so that a destination that is down gets few.</summary>
+    public void NoteOutcome(Attempt attempt, DeliveryOutcome outcome) => _queues[attempt.Item.Queue].NoteOutcome(outcome);
+
     /// <summary>The settlement of a result. It may be called after the term.</summary>
     public Settlement Complete(Attempt attempt, AttemptResult result, LogTime time)
     {

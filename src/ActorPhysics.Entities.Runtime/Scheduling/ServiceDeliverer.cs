@@ -74,7 +74,9 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
                 Remember(item.Id, new FailedAttempts(history, isWhole, last, isTurnedAway && earlier?.WereTurnedAway != false));
             }
 
-            ended(end);
+            // Neither is a sign that the destination is down.
+            bool wasIntended = result.Fault is RetryLaterException || attempt.Call is { WasInterrupted: true };
+            ended(wasIntended && end.Outcome == DeliveryOutcome.Failed ? end with { Outcome = DeliveryOutcome.Refused } : end);
         });
 
         async Task<DeliveryResult> GuardAsync(Func<Task<DeliveryResult>> deliver)

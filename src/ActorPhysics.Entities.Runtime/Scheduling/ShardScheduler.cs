@@ -289,6 +289,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         if (attempt.IsLogged)
         {
             Report(attempt, result);
+            term.Scheduler.NoteOutcome(attempt, result.Outcome);
         }
         else
         {

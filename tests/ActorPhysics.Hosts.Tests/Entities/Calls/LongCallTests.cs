@@ -103,6 +103,12 @@ public sealed class LongCallTests : IAsyncLifetime
         await await _cluster.OnCoreAsync(1, core => core.DrainCallsAsync());
 
         Assert.Matches("^in doubt.*effects.drain-timeout", await ResultAsync("a"));
+        if (script != "waits")
+        {
+            _finish.SetResult();
+            await HostCluster.UntilAsync(() =>
+                Task.FromResult(_cluster.Transcript.Any(line => line.Contains("its result is dropped", StringComparison.Ordinal))));
+        }
     }
 
     [Fact]
