@@ -20,6 +20,7 @@
 - { name: "Erase a person's data", href: entities-erasure.md }
 - { name: "Tenants, filters and traces", href: entities-context.md }
 - { name: "Call a web service", href: entities-web-services.md }
+- { name: "Limiting each tenant's calls", href: entities-call-limits.md }
 - { name: "A separate front end", href: entities-front-end.md }
 - { name: Change an entity's code, href: entities-changes.md }
 - { name: Mistakes at compile time, href: entities-analyzer.md }
@@ -112,6 +113,7 @@
     - href: design/bad-commands.md
     - href: design/broken-links.md
     - href: design/byzantine.md
+    - href: design/call-limits.md
     - href: design/call-path.md
     - href: design/causal.md
     - href: design/checking.md

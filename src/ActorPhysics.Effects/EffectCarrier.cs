@@ -18,6 +18,8 @@ namespace ActorPhysics.Effects;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, EffectDeliverers configured, TimeSpan timeout, TimeProvider time) : IEffectCarrier
 {
+    private static readonly TimeSpan TimeToUnwind = TimeSpan.FromSeconds(2);
+
     private readonly DelivererRuns _runs = new();
 
     /// <summary>Gives each destination its own time-out.</summary>
@@ -124,6 +126,14 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         {
             _ = _runs.KeepSuccessAsync(run);
             _ = cancellation.CancelAsync();
+            if (delivery.HoldsPlace)
+            {
+                // The next call must not overlap with a function that is still closing its request.
+                watch?.Dispose();
+                Task unwinding = run.Ended.Task.WaitAsync(TimeToUnwind, time, CancellationToken.None);
+                await unwinding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             return DeliveryResult.TimedOut($"no answer within {patience}");
         }
         catch (OperationCanceledException) when (delivery.Call?.AbortReason is { } reason)

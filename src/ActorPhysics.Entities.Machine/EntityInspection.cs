@@ -15,7 +15,7 @@ internal static class EntityInspection
     public static EntityDetails Read(EntityTables tables, ByteString entity, long eventsBefore)
     {
         List<TimerRow> timers = TimerRows.ReadAll(tables, entity.Span, MaxTimers + 1);
-        PendingWork[] pending = [.. OwedListing.ReadPendingOf(tables, entity).Take(MaxPending + 1).Select(Describe)];
+        PendingWork[] pending = [.. OwedListing.ReadPendingOf(tables, entity).Take(MaxPending + 1).Select(item => DescribePending(tables, item))];
         HistoryPage events = EventRows.ReadBackwards(tables, entity.Span, eventsBefore, MaxEvents);
         return new EntityDetails
         {
@@ -39,6 +39,14 @@ internal static class EntityInspection
         Attempts = item.Attempts,
         LastFailure = item.LastFailure,
     };
+
+    private static PendingWork DescribePending(EntityTables tables, OwedItem item)
+    {
+        PendingWork work = Describe(item);
+        work.WaitsForLimit = tables.Queues.Find(item.Queue)?.Parked > 0
+            && tables.Lanes.Find(OwedKeys.Lane(item.Call.Key.Span, item))?.State == LaneState.Parked;
+        return work;
+    }
 
     private static TimerRow WithoutPayload(TimerRow timer) => new(timer) { Message = new Message { Name = timer.Message.Name } };
 

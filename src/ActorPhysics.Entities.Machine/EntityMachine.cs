@@ -87,6 +87,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
             { Commit: { } commit } => EntityCommands.Commit(Tables, context, request.Key, commit),
             { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
             { EraseResult: { } link } => TransactionResults.Erase(Tables, context, request.Key, link),
+            { GateMessage: { } message } => GateMessages.Apply(Tables, context, request.Key, message),
             { PutBackPage: { } page } => PutBacksFeature.Apply(Tables, context, request.Key.Span, page),
             _ => OutboxWorkFeature.Answer(Tables, context, request.Key, request.Answer),
         };

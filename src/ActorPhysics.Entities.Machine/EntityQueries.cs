@@ -23,6 +23,7 @@ internal static class EntityQueries
         Operation.TimersFrom => ExportedTimers.ReadPage(tables, request.Key, request.TimersFrom),
         Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
         Operation.Receipt => Receipts.Find(tables, request.Key.Span, request.Receipt.Span) ?? new Receipt(),
+        Operation.TicketStatus => GateMessages.StatusOf(tables, request.Key, request.TicketStatus),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.Report => TypeReports.Read(tables, request.Report),
         Operation.CountAt => Count(tables, request.CountAt),

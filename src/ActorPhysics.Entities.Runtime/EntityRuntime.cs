@@ -49,6 +49,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         RunHandlers = runHandlers;
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
+        caller.MayBeLimited = node.Capacity.IsLimitedByKey;
         Claims = new ClaimClient(node, caller);
         Crashes = client.Crashes;
         _consumers = new ConsumerReports(caller);

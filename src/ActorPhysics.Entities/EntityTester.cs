@@ -158,6 +158,7 @@ public sealed class EntityTester<TEntity, TState>
             ? null
             : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min((long)call.Deadline, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
         IsUnordered = call.IsUnordered,
+        LimitKey = call.LimitKey.Length > 0 ? call.LimitKey : null,
     };
 
     private static Message MessageOf<TRequest, TReply>(string name, Answer<TRequest, TReply> answer)

@@ -34,7 +34,9 @@ public sealed partial class FeatureTests
         [EntityTable.Erasures, EntityTable.ErasedInFeed, EntityTable.AwaitedAnswers, EntityTable.TimerCancellations, EntityTable.ArrivingTimers];
 
     private static readonly Table[] Tables = [.. Feature.All.SelectMany(feature => feature.Tables)];
-    private static readonly Table[] Moving = Array.FindAll(Tables, table => table.MovesWithEntity);
+
+    // A gate belongs to no person. CallLimitTests checks how it moves, and that it leaves nothing behind.
+    private static readonly Table[] Moving = Array.FindAll(Tables, table => table is { MovesWithEntity: true, Id: not EntityTable.Gates });
 
     private readonly TestShard _shard = new(EntityMachine.Definition.Version);
 
@@ -223,7 +225,7 @@ public sealed partial class FeatureTests
 
     private void GiveDeadLetter(string entity)
     {
-        var mail = new Send { Destination = "mail", Message = MessageWith("secret-dead!") };
+        var mail = new Send { Destination = "mail", Message = MessageWith("secret-dead!"), LimitKey = "secret-tenant!" };
         Commit(entity, new Outcome { State = Bytes("""{"name":"secret-first!"}""") });
         Commit(entity, new Outcome { State = Bytes(LargeState), Sends = { mail } });
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("Refused."));

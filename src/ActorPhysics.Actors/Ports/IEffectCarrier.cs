@@ -52,6 +52,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>Whether a proxy on the way to the destination may send a request more than once.</summary>
     internal bool ProxyRetries { get; init; }
 
+    /// <summary>Whether the end of the attempt lets another call of its key begin.</summary>
+    internal bool HoldsPlace { get; init; }
+
     /// <summary>Whether the <see cref="History"/> has every copy of the request that the destination can have got.</summary>
     internal bool KnowsAllCopies => IsUnderFirstLeader && !ProxyRetries;
 

@@ -57,12 +57,12 @@ internal sealed class GroupQueues(StateContents state)
 
         if (command.Kind == CommandKind.User)
         {
-            return state.Sessions.HasOutcome(command.Session, command.Sequence) ? null : FullQueueOf(command.Payload, full);
+            return state.Sessions.HasOutcome(command.Session, command.Sequence) ? null : FullQueueOf(command.Payload, full, capacity);
         }
 
         // The retry of a part only fetches its vote.
         return TransactionCodec.TryDecode(command.Payload, out PartOrder? part) && state.StateOf(part.Id) == PartState.Unknown
-            ? part.Commands.Select(step => FullQueueOf(step.Span, full)).FirstOrDefault(queue => queue is not null)
+            ? part.Commands.Select(step => FullQueueOf(step.Span, full, capacity)).FirstOrDefault(queue => queue is not null)
             : null;
     }
 
@@ -126,10 +126,10 @@ internal sealed class GroupQueues(StateContents state)
     }
 
     /// <summary>A command for another shard must get its redirect.</summary>
-    private string? FullQueueOf(ReadOnlySpan<byte> command, List<string> full)
+    private string? FullQueueOf(ReadOnlySpan<byte> command, List<string> full, INodeCapacity capacity)
     {
         bool isForAnotherShard = state.Keys is not null && state.Judge.TryGetKey(command, out ReadOnlySpan<byte> key) && !state.Keys.Owns(key);
-        return isForAnotherShard ? null : InUse.FirstAddedTo(command, full);
+        return isForAnotherShard ? null : InUse.FirstAddedTo(command, full, capacity);
     }
 
     private void SetPauses(PausedQueues paused)

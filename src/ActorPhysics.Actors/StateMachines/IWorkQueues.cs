@@ -14,5 +14,5 @@ internal interface IWorkQueues
     List<string>? FindFull(INodeCapacity capacity);
 
     /// <summary>The first of these queues to which a command of the machine adds; null if there is none.</summary>
-    string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues);
+    string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues, INodeCapacity capacity);
 }

@@ -15,7 +15,7 @@ internal sealed class OutboxQueues(StateContents state) : IWorkQueues
     public List<string>? FindFull(INodeCapacity capacity) =>
         state.Outbox.IsHalfFull ? [.. state.Outbox.QueueNames.Where(state.Outbox.HasTakenItsShare)] : null;
 
-    public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues) =>
+    public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues, INodeCapacity capacity) =>
         _emitters.FirstOf(state.Traits.CommandType?.Invoke(command), queues);
 
     /// <summary>What a command that took effect asked of the outside world is owed from now on, and belongs to the command's key.</summary>

@@ -80,7 +80,8 @@ internal static class OutboxCommand
         {
             string age = queue.Oldest is null ? "" : $" (the oldest for {(long)queue.AgeAt(now).TotalSeconds} s)";
             string waiting = queue.Name == OwedQueues.Timers ? "late" : "pending";
-            Console.WriteLine($"queue {queue.Name}: {queue.Pending} {waiting}{age}, {queue.Dead} dead{(queue.IsPaused ? ", paused" : "")}");
+            string limited = queue.WaitingForLimit == 0 ? "" : $", {queue.WaitingForLimit} waiting for max-running-per-key";
+            Console.WriteLine($"queue {queue.Name}: {queue.Pending} {waiting}{age}{limited}, {queue.Dead} dead{(queue.IsPaused ? ", paused" : "")}");
         }
 
         foreach (DeadEffect dead in isDead ? page.Dead : [])
@@ -113,6 +114,7 @@ internal static class OutboxCommand
     {
         ["name"] = queue.Name,
         ["pending"] = queue.Pending,
+        ["waitingForLimit"] = queue.WaitingForLimit,
         ["dead"] = queue.Dead,
         ["ageSeconds"] = queue.Oldest is null ? null : queue.AgeAt(now).TotalSeconds,
         ["paused"] = queue.IsPaused,

@@ -57,6 +57,7 @@ internal static class ProgressJson
         ["to"] = TargetOf(work),
         ["since"] = TimeOf(work.Since),
         ["attempts"] = work.Attempts,
+        ["waitsForLimit"] = work.WaitsForLimit,
         ["reason"] = work.LastFailure == "" ? null : work.LastFailure,
     };
 

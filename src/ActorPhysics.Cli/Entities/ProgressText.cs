@@ -62,7 +62,8 @@ internal static class ProgressText
         (row.Work.Receiver == row.Owner ? "" : $"from {row.Owner.ToStringUtf8()} to {TargetOf(row.Work)}, ")
         + (row.DeadLetter == "" ? $"owed since {TimeOf(row.Work.Since)}" : $"dead letter {row.DeadLetter}");
 
-    private static string LineOf(PendingWork work) => $"{TimeOf(work.Since)}  {work.Request} to {TargetOf(work)}, {work.Attempts} failed attempt(s)";
+    private static string LineOf(PendingWork work) => $"{TimeOf(work.Since)}  {work.Request} to {TargetOf(work)}, {work.Attempts} failed attempt(s)"
+        + (work.WaitsForLimit ? ", waiting for max-running-per-key" : "");
 
     private static string LineOf(EventRow row) => $"{TimeOf(row.Time)}  {NameOr(row.Event.Name, "(erased)")}  {row.Event.Json.ToStringUtf8().Trim()}";
 

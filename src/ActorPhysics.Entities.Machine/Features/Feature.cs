@@ -51,6 +51,7 @@ internal abstract class Feature
         new StepsFeature(),
         new TransitFeature(),
         new UntracedFeature(),
+        new GatesFeature(),
     ];
 
     public abstract Table[] Tables { get; }

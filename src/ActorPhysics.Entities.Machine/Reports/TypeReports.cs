@@ -19,6 +19,8 @@ internal static class TypeReports
         {
             AddFailures(report, query, ReadHeads(tables, queue.Name, LaneState.Waiting));
             AddFailures(report, query, ReadHeads(tables, queue.Name, LaneState.Running));
+            AddFailures(report, query, ReadHeads(tables, queue.Name, LaneState.Admitted));
+            AddFailures(report, query, ReadHeads(tables, queue.Name, LaneState.Parked));
         }
 
         AddFailures(report, query, ReadDead(tables));

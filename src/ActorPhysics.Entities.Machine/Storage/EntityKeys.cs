@@ -44,6 +44,7 @@ internal enum EntityTable : byte
     Pauses = (byte)'|',
     ArrivingTimers = (byte)'}',
     StepAnswers = (byte)'~',
+    Gates = 0x90,
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

@@ -97,6 +97,9 @@ internal sealed class EntityTables
     /// <summary>How often erased data has left these tables. It decides no state.</summary>
     public long Removals { get; set; }
 
+    /// <summary>How many <see cref="GateMessages"/> these tables have queued. It decides no state.</summary>
+    public long GateMessagesSent { get; set; }
+
     public ulong Tick(LogTime now) => Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
 
     /// <summary>Call before an entry may tick. In a new epoch, the clock moves to just before the time, and the gap is noted.</summary>

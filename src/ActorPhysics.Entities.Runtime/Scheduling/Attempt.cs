@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Hosting.Capacity;
@@ -15,6 +16,8 @@ namespace ActorPhysics.Entities.Runtime;
 internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, MonotonicTime Now, LogTime Time, Func<LaneRow, bool> IsOwn)
 {
     public Pressure Pressure { get; init; }
+
+    public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
 
     /// <summary>How many deliveries of a queue may run without a slot.</summary>
     public int MaxSlow { get; init; } = 1024;
@@ -45,9 +48,11 @@ internal sealed record FailedAttempts(AttemptHistory History, bool IsWhole, Deli
 /// <summary>One attempt at the head of a lane. The lane is claimed from its start until its settlement is applied.</summary>
 internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy, ShardView view)
 {
-    private readonly bool _isOwnLane = view.IsOwn(row);
+    private readonly bool _isOwnLane = view.IsOwn(row) || row.Head is { IsAlwaysLogged: true, Starts: 0 };
 
     public ByteString Lane => lane;
+
+    public LaneRow Row => row;
 
     public OwedItem Item => row.Head;
 
@@ -68,6 +73,9 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     /// <summary>Whether it is certain that no earlier attempt has taken effect.</summary>
     public bool IsFirst => IsOwn && Item.Attempts == 0;
+
+    /// <summary>Whether it is certain that no leader of this cluster has attempted the item since it was queued.</summary>
+    public bool IsUnattemptedHere => _isOwnLane && Item.Attempts == 0;
 
     /// <inheritdoc cref="ShardView.FailuresOf"/>
     public FailedAttempts? Failures => view.FailuresOf(Item);
@@ -104,14 +112,15 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
         ulong timeIsUp = BeganAt.UnixMilliseconds + (ulong)policy.Timeout.TotalMilliseconds;
         Record = view.NewRecord();
         Record.Number = Item.Attempts + 1;
-        Record.Serial = view.CanLogAttempts && (policy.LogsAttempts || Item.IsAtMostOnce) ? Item.Starts + 1 : 0;
+        Record.Serial = view.CanLogAttempts && (policy.LogsAttempts || Item.IsAtMostOnce || Item.IsAlwaysLogged) ? Item.Starts + 1 : 0;
         Record.StartedAt = BeganAt.UnixMilliseconds;
         Record.Deadline = Item.Deadline == 0 ? timeIsUp : Math.Min(timeIsUp, Item.Deadline);
         Record.IsLast = IsLast;
     }
 
     /// <summary>A start, a heartbeat or a checkpoint.</summary>
-    public Settlement ToSettlement(SettlementKind kind) => new() { Kind = kind, Lane = lane, Number = Item.Number, Attempt = Record };
+    public Settlement ToSettlement(SettlementKind kind) =>
+        new() { Kind = kind, Lane = lane, Number = Item.Number, Attempt = Record, SeenState = row.State, SeenRank = row.Rank };
 }
 
 internal enum AttemptStage
@@ -127,6 +136,9 @@ internal enum AttemptStage
 
     /// <summary>Its start is committed. From here on the scheduler knows it only from the store, as it does those of former leaders.</summary>
     Started,
+
+    /// <summary>It reaches nobody, and only moves its lane for a <see cref="KeyLimiter"/>.</summary>
+    Order,
     Ended,
 }
 

@@ -25,9 +25,9 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
     public async Task<AttemptResult> AttemptAsync(Attempt attempt)
     {
         OwedItem item = attempt.Item;
-        if (TransactionResults.IsOrder(item.Call))
+        if (TransactionResults.IsOrder(item.Call) || GateMessages.IsOne(item))
         {
-            return await EraseResultAsync(attempt).ConfigureAwait(false);
+            return await TellMachineAsync(attempt).ConfigureAwait(false);
         }
 
         EntityCall call = item.Call.Origin is not null ? item.Call : new EntityCall
@@ -60,6 +60,25 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         }
 
         return item.Call.Origin is null ? await CloseAsync(attempt, call, result).ConfigureAwait(false) : GiveUpTimer(attempt, result);
+    }
+
+    /// <summary>Returns false if a shard has not answered. A later round of the audit tries again.</summary>
+    public async Task<bool> CheckAsync(TicketCheck check, TimeSpan timeout)
+    {
+        try
+        {
+            Reply<ReadOnlyMemory<byte>> status = await caller.AskShardAsync(check.Query, timeout, CancellationToken.None).ConfigureAwait(false);
+            if (check.RepairFor(TicketStatus.Parser.ParseFrom(status.Result.Span)) is { } repair)
+            {
+                await caller.AskShardAsync(repair, timeout, CancellationToken.None).ConfigureAwait(false);
+            }
+
+            return true;
+        }
+        catch (Exception fault) when (fault is RequestException or ObjectDisposedException)
+        {
+            return false;
+        }
     }
 
     private static AttemptResult ResultOf(Attempt attempt, CallReply reply)
@@ -147,14 +166,16 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         }
     }
 
-    /// <summary>It is never given up.</summary>
-    private async Task<AttemptResult> EraseResultAsync(Attempt attempt)
+    /// <summary>Delivers a message for which no handler runs. It is never given up.</summary>
+    private async Task<AttemptResult> TellMachineAsync(Attempt attempt)
     {
         try
         {
             EntityCall order = attempt.Item.Call;
-            var erase = new EntityRequest { Key = order.Key, EraseResult = ResultLink.Parser.ParseFrom(order.Message.Json) };
-            await caller.AskShardAsync(erase, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
+            EntityRequest command = GateMessages.IsOne(attempt.Item)
+                ? GateMessages.CommandOf(attempt.Item)
+                : new EntityRequest { Key = order.Key, EraseResult = ResultLink.Parser.ParseFrom(order.Message.Json) };
+            await caller.AskShardAsync(command, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
             return AttemptResult.Done();
         }
         catch (Exception fault)

@@ -26,6 +26,12 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private int _unsettled;
     private bool _isRetryNext;
 
+    // Null unless the destination has a limit for each key, and the shard's version can keep it.
+    private KeyLimiter? _limiter;
+
+    /// <summary>The results of <see cref="Order"/> that are not applied yet.</summary>
+    public int OpenOrders { get; private set; }
+
     /// <summary>Null for another system, which has a time-out instead.</summary>
     private SlowAttempts? Slow => OwedQueues.IsOfEntities(name) ? field ??= new SlowAttempts(_throttle) : null;
 
@@ -40,7 +46,10 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     public MonotonicTime Plan(ShardView view, List<Attempt> begun)
     {
         Array.ForEach(_readers, static reader => reader.Resume());
-        while (_unsettled < MaxUnsettled && Peek(view, LaneState.Ending) is { } ending)
+        MonotonicTime limiterWake = view.CanLogAttempts && !OwedQueues.IsOfEntities(name) ? PlanLimit(view) : MonotonicTime.Never;
+
+        // The deadlines of one key's backlog must leave room for the starts of other keys.
+        while (_unsettled < (_limiter is null ? MaxUnsettled : MaxUnsettled / 2) && Peek(view, LaneState.Ending) is { } ending)
         {
             Claim(ending, LaneState.Ending);
             EndWithoutSlot(ending, Shortcuts.EndOf(ending, ending.Item.Ending));
@@ -49,6 +58,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         Slow?.FreeSlots(view);
         bool mayBegin = OwedQueues.IsOfEntities(name) || (WatchLogged(view) && !view.IsDraining);
         MonotonicTime wake = view.Paused.Contains(name) || !mayBegin ? MonotonicTime.Never : Begin(view, begun);
+        wake = MonotonicTime.Min(wake, limiterWake);
         if (Array.Exists(_readers, static reader => reader.IsPaused))
         {
             wake = MonotonicTime.Min(wake, view.Now + TimeSpan.FromMilliseconds(1));
@@ -59,6 +69,12 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
 
     public void End(Attempt attempt, DeliveryOutcome outcome, MonotonicTime now)
     {
+        if (attempt.Stage == AttemptStage.Order)
+        {
+            OpenOrders++;
+            return;
+        }
+
         if (attempt.Stage == AttemptStage.Running)
         {
             _throttle.End(outcome);
@@ -93,7 +109,15 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     /// <summary>The attempt's settlement is applied.</summary>
     public void Release(EntityTables tables, Attempt attempt)
     {
-        _unsettled--;
+        if (attempt.Stage == AttemptStage.Order)
+        {
+            OpenOrders--;
+        }
+        else
+        {
+            _unsettled--;
+        }
+
         _claims.Remove(attempt.Lane);
         if (attempt.Stage == AttemptStage.Starting)
         {
@@ -110,11 +134,47 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         if (attempt.WasPassed && tables.Lanes.Find(attempt.Lane.Span) is { } lane)
         {
             _readers[(int)lane.State].GoBackTo(OwedKeys.Index(attempt.Lane.Span, lane));
+            if (lane.State == LaneState.Parked)
+            {
+                tables.Lanes.ParkedChangesOf(name).Add(lane.Gate);
+            }
         }
     }
 
-    private static IndexReader[] CreateReaders(string queue) =>
-        [new(queue, LaneState.Ready), new(queue, LaneState.Waiting), new(queue, LaneState.Ending), new(queue, LaneState.Running)];
+    /// <summary>Settles a lane without a slot, and apart from the bound on the attempts that await their settlements.</summary>
+    public void Order(Attempt attempt, AttemptResult result)
+    {
+        _claims.Add(attempt.Lane, attempt);
+        _isRetryNext = attempt.Row.State == LaneState.Ready;
+        attempt.Stage = AttemptStage.Order;
+        endAtOnce(attempt, result);
+    }
+
+    /// <summary>Null if the lane is claimed. It is then read again once it is free.</summary>
+    public Attempt? AttemptUnlessClaimed(ShardView view, ByteString lane, LaneRow row)
+    {
+        if (!_claims.TryGetValue(lane, out Attempt? claim))
+        {
+            return new Attempt(lane, row, _throttle.Policy, view);
+        }
+
+        claim.WasPassed = true;
+        return null;
+    }
+
+    private static IndexReader[] CreateReaders(string queue) => Array.ConvertAll(Enum.GetValues<LaneState>(), state => new IndexReader(queue, state));
+
+    private MonotonicTime PlanLimit(ShardView view)
+    {
+        if (_throttle.Policy.MaxRunningPerKey is not { } limit)
+        {
+            KeyLimiter.ReleaseAll(this, view);
+            return MonotonicTime.Never;
+        }
+
+        _limiter ??= new KeyLimiter(this, name, limit);
+        return _limiter.Plan(view, isPaused: view.Paused.Contains(name) || view.IsDraining);
+    }
 
     /// <summary>Gives up the attempts that are lost, and returns whether all that run are counted.</summary>
     private bool WatchLogged(ShardView view)
@@ -140,15 +200,21 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         {
             slots = name == OwedQueues.Timers ? view.Pressure.SlotsOfTimers(slots) : view.Pressure.SlotsOfMessages(slots);
         }
+        else if (_limiter is null)
+        {
+            // A shard of an earlier version has no gates.
+            slots = Math.Min(slots, _throttle.Policy.MaxRunningPerKey ?? slots);
+        }
 
         while (_unsettled < MaxUnsettled && _throttle.InFlight + _logged.Count < slots)
         {
-            if (PeekInTurn(view) is not var (attempt, state))
+            if ((_limiter is null ? PeekInTurn(view) : Peek(view, LaneState.Admitted)) is not { } attempt)
             {
-                return NextRetry(view);
+                return _limiter is null ? NextRetry(view) : MonotonicTime.Never;
             }
 
-            if (ShortcutOf(view, attempt) is { } result)
+            LaneState state = attempt.Row.State;
+            if ((ShortcutOf(view, attempt) ?? _limiter?.Recheck(view, attempt)) is { } result)
             {
                 Claim(attempt, state);
                 EndWithoutSlot(attempt, result);
@@ -192,23 +258,15 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         }
     }
 
-    private AttemptResult? ShortcutOf(ShardView view, Attempt attempt) =>
+    public AttemptResult? ShortcutOf(ShardView view, Attempt attempt) =>
         Slow?.IsHanging(attempt.Item.Call.Key) == true ? AttemptResult.Postponed() : Shortcuts.Find(view, attempt, _expiries);
 
-    private (Attempt Attempt, LaneState State)? PeekInTurn(ShardView view)
-    {
-        LaneState first = _isRetryNext ? LaneState.Waiting : LaneState.Ready;
-        if (Peek(view, first) is { } attempt)
-        {
-            return (attempt, first);
-        }
-
-        LaneState second = _isRetryNext ? LaneState.Ready : LaneState.Waiting;
-        return Peek(view, second) is { } other ? (other, second) : null;
-    }
+    public Attempt? PeekInTurn(ShardView view) => _isRetryNext
+        ? Peek(view, LaneState.Waiting) ?? Peek(view, LaneState.Ready)
+        : Peek(view, LaneState.Ready) ?? Peek(view, LaneState.Waiting);
 
     /// <summary>The first lane in this state that is due and not claimed.</summary>
-    private Attempt? Peek(ShardView view, LaneState state)
+    public Attempt? Peek(ShardView view, LaneState state)
     {
         IndexReader reader = _readers[(int)state];
         for (; reader.Peek(view.Tables) is { } index; reader.Take())
@@ -237,7 +295,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         return null;
     }
 
-    private MonotonicTime NextRetry(ShardView view) => _readers[(int)LaneState.Waiting].Peek(view.Tables) is { } index
+    public MonotonicTime NextRetry(ShardView view) => _readers[(int)LaneState.Waiting].Peek(view.Tables) is { } index
         ? view.Now + TimeSpan.FromMilliseconds((long)Math.Min(new LogTime(OwedKeys.RankOf(index)).MillisecondsSince(view.Time), LongestWaitMs))
         : MonotonicTime.Never;
 

@@ -46,6 +46,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             History = call.WantsAnswer ? history : null,
             KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
             Timeout = untilDeadline < timeout ? untilDeadline : timeout,
+            HoldsPlace = attempt.Row.Ticket is not null,
             Trace = item.Call.Message.Context.ToTrace(),
             Guard = GuardAsync,
             Call = attempt.Call,

@@ -32,8 +32,8 @@ internal sealed class ShardCalls(
         HashSet<ByteString> claimed = [.. claimsOf(queue.Name).Select(attempt => attempt.Lane)];
         OwedItem[] retries = Sample(LaneState.Waiting);
 
-        // Retries are not ranked by age, so the first ones do not speak for the others.
-        if (retries.Length == SampledLanes)
+        // Retries are not ranked by age, so the first ones do not speak for the others. Under a limit, the oldest call may only wait its turn.
+        if (retries.Length == SampledLanes && policy.MaxRunningPerKey is null)
         {
             return queue.Oldest;
         }
@@ -41,7 +41,7 @@ internal sealed class ShardCalls(
         // A rate lets each head of a long lane wait only briefly.
         IEnumerable<LogTime?> delays =
         [
-            .. retries.Concat(Sample(LaneState.Ending)).Select(HeadSince),
+            .. retries.Concat(Sample(LaneState.Ending)).Concat(Sample(LaneState.Admitted)).Select(HeadSince),
             .. Sample(LaneState.Ready).Select(call => policy.RatePerSecond is null ? HeadSince(call) : new LogTime(call.Since)),
             .. RunsOf(queue.Name, SampledLanes, static _ => true).Select(run => DelayOf(run, policy)),
         ];

@@ -187,6 +187,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             Pressure = _node.ClientPressure.At(_node.Loop.Now),
+            Tenants = _runtime.Caller.Tenants,
             FailuresOf = term.Services.FailuresOf,
             CanLogAttempts = CanLog,
             IsDraining = _runtime.Drain.HasBegun,
@@ -204,6 +205,12 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             Begin(term, attempt);
         }
 
+        if (CanLog && term.Audit.Plan(tables, view.Now) is [_, ..] checks)
+        {
+            _ = Task.WhenAll(checks.Select(check => _runtime.Deliverer.CheckAsync(check, TicketAudit.Interval)));
+        }
+
+        wake = MonotonicTime.Min(wake, term.Audit.Due);
         if (view.Now < term.SettlesFrom)
         {
             return MonotonicTime.Min(wake, term.SettlesFrom);
@@ -247,6 +254,12 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     private void Begin(Term term, Attempt attempt)
     {
+        if (attempt.Policy.MaxRunningPerKey is not null && !CanLog)
+        {
+            string detail = $"{_replica.Group} limits only its own calls until all its replicas run this release.";
+            _node.Failures.Report($"The max-running-per-key of '{attempt.Item.Queue}'", "earlier release", detail, fault: null);
+        }
+
         if (OwedQueues.IsOfEntities(attempt.Item.Queue))
         {
             _ = DeliverAsync(term, attempt);
@@ -341,6 +354,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         public Scheduler Scheduler => scheduler;
 
         public ServiceDeliverer Services => services;
+
+        public TicketAudit Audit { get; } = new();
 
         /// <summary>The logged attempts whose start may or may not be committed.</summary>
         public List<Attempt> Starting { get; } = [];

@@ -14,6 +14,12 @@ internal static class Shortcuts
     {
         OwedItem item = attempt.Item;
 
+        // A paused entity must still give its places back.
+        if (GateMessages.IsOne(item))
+        {
+            return null;
+        }
+
         // The machine answers a question at its deadline, and it is delivered all the same.
         if (item.Deadline != 0 && item.Deadline <= view.Time.UnixMilliseconds && !Questions.IsQuestion(item))
         {

@@ -123,6 +123,8 @@ internal sealed class OwedWorkSurvey
         IEnumerable<(ByteString, LaneRow)> due = Lanes(LaneState.Ending)
             .Concat(Lanes(LaneState.Running))
             .Concat(Lanes(LaneState.Ready).Take(startable))
+            .Concat(Lanes(LaneState.Admitted).Take(startable))
+            .Concat(AboutToAsk(tables, queue).Take(MaxLanesOfQueue))
             .Concat(waiting.Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(tables, lane.Row)).Take(startable));
         var hastened = new Settlements();
         foreach ((ByteString key, LaneRow lane) in due)
@@ -149,6 +151,23 @@ internal sealed class OwedWorkSurvey
 
         IEnumerable<(ByteString Key, LaneRow Row)> Lanes(LaneState state) => LanesOf(tables, queue, state)
             .Where(lane => lane.Row.Head.Ending == Ending.Deadline || !hung.Contains(EffectIds.Decode(lane.Row.Head.Id)));
+    }
+
+    /// <summary>Any other parked call waits for a running one or for a message, which are listed themselves.</summary>
+    private IEnumerable<(ByteString Key, LaneRow Row)> AboutToAsk(EntityTables tables, string queue)
+    {
+        int? limit = _node.Policies.Of(queue).MaxRunningPerKey;
+        byte[]? from = OwedKeys.IndexPrefix(queue, LaneState.Parked);
+        while (ParkedReader.NextGate(tables, queue, ref from) is { } gate)
+        {
+            foreach ((ByteString Key, LaneRow Row) lane in ParkedReader.FirstLanes(tables, queue, gate))
+            {
+                if (lane.Row.Ticket is not { } ticket || ticket.Limit != limit)
+                {
+                    yield return lane;
+                }
+            }
+        }
     }
 
     private HashSet<EffectId> FindHung(IShardCalls calls, string queue)

@@ -42,6 +42,9 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
 
+    /// <summary>Whether a destination limits the calls of each key. Only a node knows that one does not.</summary>
+    public Func<string, bool> MayBeLimited { get; set; } = static _ => true;
+
     /// <summary>Whether its loads say that the handlers run on a node. A node of an earlier release refuses such a load.</summary>
     public bool SaysRunsOnNodes { get; set; }
 

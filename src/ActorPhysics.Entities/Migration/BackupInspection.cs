@@ -47,7 +47,7 @@ internal sealed class BackupInspection(EntityTypes types)
             CheckOwed(effect.Destination, EntityCall.Parser.ParseFrom(effect.Payload.Span));
         }
 
-        foreach (OwedItem item in OwedListing.ReadAll(machine.Tables).Where(item => item.AfterErasure == 0))
+        foreach (OwedItem item in OwedListing.ReadAll(machine.Tables).Where(item => item.AfterErasure == 0 && !GateMessages.IsOne(item)))
         {
             CheckOwed(item.Queue, item.Call);
         }

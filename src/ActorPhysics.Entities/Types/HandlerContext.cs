@@ -238,6 +238,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Name = options?.Name is null ? "" : Names.Require(options.Name, "call's name"),
             Deadline = options?.Deadline is { } deadline ? Math.Max(1, RoundedUp(deadline - DateTimeOffset.UnixEpoch)) : 0,
             IsUnordered = options?.IsUnordered ?? false,
+            LimitKey = options?.LimitKey is { } key ? Names.Require(key, "call's limit key") : TenantUnderLimit(destination),
             Subject = SubjectOf(request),
         };
         object? copy = Copies is null ? null : ServiceRequests.Read(request.GetType(), message.Json.Memory);
@@ -273,6 +274,13 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         var send = new Send { Entity = target.KeyOf(to), Message = Encode(target, message), Subject = SubjectOf(message) };
         return new PreparedSend(send, entity, to, Copies is null ? null : target.HandlerOf(message).Decode(send.Message));
     }
+
+    /// <summary>It lets the shard count each tenant's backlog. Where it is empty, the leader still finds the tenant in the request values.</summary>
+    private string TenantUnderLimit(string destination) =>
+        RequestValues.Current is { } values && Entities?.Caller is { } caller && caller.MayBeLimited(destination)
+        && caller.Tenants.TenantIn(values) is { Length: <= Names.MaxBytes } tenant
+            ? tenant
+            : "";
 
     private Send Note(PreparedSend prepared)
     {

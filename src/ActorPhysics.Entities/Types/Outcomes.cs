@@ -61,6 +61,11 @@ internal static class Outcomes
             outcome.Sends[i].AfterErasure = 0;
         }
 
+        if (machineVersion < EntityRequests.LongCallsVersion && LimitKeys.AreIn(outcome))
+        {
+            LimitKeys.RemoveFrom(outcome);
+        }
+
         if (machineVersion < EntityRequests.KeptStateVersion && RepeatedWork.IsIn(outcome))
         {
             RepeatedWork.RemoveFrom(outcome);

@@ -45,6 +45,8 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
 
     public long MaxBacklogOf(string queue) => Policies?.Of(queue).MostBacklog ?? long.MaxValue;
 
+    public bool IsLimitedByKey(string queue) => Policies?.Of(queue).MaxRunningPerKey is not null;
+
     public long MaxMemoryBytes { get; }
 
     public void Start() => Measure();

@@ -8,6 +8,9 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>Gives each queue its policy: the defaults in <c>effects</c>, then the policy in code, then the one in <c>effects.policies</c>.</summary>
 internal static partial class NodePolicies
 {
+    private const int KeysWithSlots = 8;
+    private const int MaxSlots = 10_000;
+
     public static DestinationPolicies Of(NodeCore node, EffectDeliverers registered)
     {
         OutboxPolicy defaults = node.Options.Effects.ToPolicy();
@@ -33,6 +36,13 @@ internal static partial class NodePolicies
             named[settings.Name] = settings.ToPolicy().Over(named.GetValueOrDefault(settings.Name, defaults));
         }
 
+        foreach ((string name, OutboxPolicy policy) in named.Where(each => each.Value.MaxRunningPerKey is not null).ToArray())
+        {
+            // The default would let one key's calls fill a shard's slots, or keep them below their limit.
+            int slots = Math.Max(policy.MostInFlight, Math.Min(KeysWithSlots * policy.MaxRunningPerKey!.Value, MaxSlots));
+            named[name] = policy.HasOwnSlots ? policy : policy with { MostInFlight = slots };
+        }
+
         return named;
     }
 
@@ -43,6 +53,7 @@ internal static partial class NodePolicies
     private static OutboxPolicy Over(this DestinationPolicy own, OutboxPolicy inherited) => inherited with
     {
         MostInFlight = own.MaxInFlight ?? inherited.MostInFlight,
+        HasOwnSlots = own.MaxInFlight is not null || inherited.HasOwnSlots,
         MaxRunningPerKey = own.MaxRunningPerKey ?? inherited.MaxRunningPerKey,
         RatePerSecond = own.RatePerSecond ?? inherited.RatePerSecond,
         Timeout = own.Timeout ?? inherited.Timeout,

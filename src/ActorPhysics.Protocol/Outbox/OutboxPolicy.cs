@@ -25,6 +25,9 @@ public sealed record OutboxPolicy
     /// <summary>How many ends one order tells the group; it becomes one command.</summary>
     public int MostEnds { get; init; } = 1000;
 
+    /// <summary>Whether <see cref="MostInFlight"/> was set for this destination, and is no default.</summary>
+    internal bool HasOwnSlots { get; init; }
+
     /// <summary>The calls of entities that may run at once for one key, in the whole cluster; null for no limit.</summary>
     internal int? MaxRunningPerKey { get; init; }
 

@@ -12,6 +12,12 @@ public sealed record QueueStatus(string Name, long Pending, long Dead, LogTime? 
     /// <summary>Whether an operator has stopped its attempts.</summary>
     public bool IsPaused { get; init; }
 
+    /// <summary>The pending calls that wait for a place under their key's limit.</summary>
+    internal long WaitingForLimit { get; init; }
+
+    [Experimental("APINTERNAL")]
+    public QueueStatus WithWaitingForLimit(long calls) => this with { WaitingForLimit = calls };
+
     /// <summary>Adds up the queues of each name, and orders them by name. A sum is paused if any part is.</summary>
     [Experimental("APINTERNAL")]
     public static ImmutableArray<QueueStatus> Sum(IEnumerable<QueueStatus> parts) =>
@@ -20,6 +26,7 @@ public sealed record QueueStatus(string Name, long Pending, long Dead, LogTime? 
             new QueueStatus(same.Key, same.Sum(part => part.Pending), same.Sum(part => part.Dead), same.Min(part => part.Oldest))
             {
                 IsPaused = same.Any(part => part.IsPaused),
+                WaitingForLimit = same.Sum(part => part.WaitingForLimit),
             }),
     ];
 

@@ -120,6 +120,8 @@ internal static class EntityRequests
             Operation.Load or Operation.Receipt or Operation.TimersFrom => hasKey,
             Operation.EraseResult => hasKey && IsInternal(key),
             Operation.PutBackPage => hasKey && IsValid(request.PutBackPage),
+            Operation.GateMessage => hasKey && Enum.IsDefined(request.GateMessage.Kind) && IsValid(request.GateMessage.Ticket),
+            Operation.TicketStatus => hasKey && IsValid(request.TicketStatus),
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
             Operation.DetailsBefore => hasKey && request.DetailsBefore >= 0,
             Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
@@ -133,7 +135,8 @@ internal static class EntityRequests
     }
 
     public static bool IsCommand(EntityRequest request) =>
-        request.OperationCase is Operation.Commit or Operation.Answer or Operation.Close or Operation.EraseResult or Operation.PutBackPage;
+        request.OperationCase is Operation.Commit or Operation.Answer or Operation.Close or Operation.EraseResult or Operation.PutBackPage
+            or Operation.GateMessage;
 
     /// <summary>Whether a timer from an export can be put back.</summary>
     public static bool IsValidInPutBack(TimerRow timer) =>
@@ -147,6 +150,7 @@ internal static class EntityRequests
     public static int VersionOf(EntityRequest command)
     {
         int version = command is { EraseResult: not null } or { PutBackPage: not null } or { Commit.HasExpectedErasure: true } ? TombstoneVersion
+            : command.GateMessage is not null ? LongCallsVersion
             : command.Close is not null ? SchedulerVersion
             : command.Commit is { OrderedIndexes.Count: > 0 } or { DroppedIndexes.Count: > 0 } ? EventsVersion
             : 1;
@@ -161,7 +165,7 @@ internal static class EntityRequests
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
                 : 1;
-            version = Math.Max(version, HasPackedCall(outcome) ? LongCallsVersion : needed);
+            version = Math.Max(version, HasPackedCall(outcome) || LimitKeys.AreIn(outcome) ? LongCallsVersion : needed);
         }
 
         return command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion : version;
@@ -269,6 +273,10 @@ internal static class EntityRequests
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
         and { Cause.Length: 0 or EffectIdBytes, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0, FormerSetAt: 0 };
 
+    private static bool IsValid(Ticket? ticket) =>
+        ticket is { Limit: > 0, Time: <= MaxTime, Lane: { Length: <= 2 * MaxKeyBytes, Span: [(byte)'l', .. var lane] } }
+        && lane.IndexOf((byte)0) is > 0 and var end && IsKey(lane[..end]);
+
     private static bool IsValid(PutBack back) =>
         back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack);
 
@@ -283,6 +291,7 @@ internal static class EntityRequests
         ? send.Cancel.Length <= MaxNameBytes
         : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime, Cause.Length: 0 or EffectIdBytes }
             and { Subject.Length: <= MaxNameBytes, Firing: null or { Timer.Length: <= MaxNameBytes, Due: <= MaxTime } }
+            and ({ LimitKey: "" } or { HasDestination: true, LimitKey.Length: <= MaxNameBytes })
             and not { HasEntity: true, WantsAnswer: true, Name.Length: > 0 }
             && (send.Destination.Length > 0 || IsKey(send.Entity.Span))
             && (send.Questions.Count == 0 || (send is { HasEntity: true, Questions.Count: <= MaxQuestions } && send.Questions.All(IsQuestion)));

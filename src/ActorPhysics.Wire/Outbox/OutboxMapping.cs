@@ -65,7 +65,13 @@ internal static class OutboxMapping
 
     public static Protos.QueueStatus ToMessage(QueueStatus queue)
     {
-        var message = new Protos.QueueStatus { Name = queue.Name, Pending = (ulong)queue.Pending, Dead = (ulong)queue.Dead };
+        var message = new Protos.QueueStatus
+        {
+            Name = queue.Name,
+            Pending = (ulong)queue.Pending,
+            Dead = (ulong)queue.Dead,
+            WaitingForLimit = (ulong)queue.WaitingForLimit,
+        };
         if (queue.Oldest is { } oldest)
         {
             message.OldestMs = oldest.UnixMilliseconds;
@@ -75,7 +81,10 @@ internal static class OutboxMapping
     }
 
     public static QueueStatus FromMessage(Protos.QueueStatus message) =>
-        new(message.Name, (long)message.Pending, (long)message.Dead, message.HasOldestMs ? new LogTime(message.OldestMs) : null);
+        new(message.Name, (long)message.Pending, (long)message.Dead, message.HasOldestMs ? new LogTime(message.OldestMs) : null)
+        {
+            WaitingForLimit = (long)message.WaitingForLimit,
+        };
 
     public static Protos.DeadEffect ToMessage(DeadEffect dead) => new()
     {

@@ -85,6 +85,8 @@ internal sealed class TestShard : INodeCapacity
 
     public long MaxBacklogOf(string queue) => Policy.MostBacklog;
 
+    public bool IsLimitedByKey(string queue) => !OwedQueues.IsOfEntities(queue) && Policy.MaxRunningPerKey is not null;
+
     public void ReserveDisk(long deltaBytes) => throw new NotSupportedException();
 
     public void Released(long bytes) => throw new NotSupportedException();

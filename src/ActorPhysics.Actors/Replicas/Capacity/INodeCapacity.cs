@@ -12,6 +12,9 @@ internal interface INodeCapacity
     /// <summary>How many items a shard of entities takes into one of its queues.</summary>
     long MaxBacklogOf(string queue) => long.MaxValue;
 
+    /// <summary>Whether the queue limits the running calls of each key. <see cref="MaxBacklogOf"/> then holds for each key too.</summary>
+    bool IsLimitedByKey(string queue) => false;
+
     /// <summary>Changes the disk space that is set aside for future snapshots.</summary>
     void ReserveDisk(long deltaBytes);
 

@@ -12,10 +12,11 @@ internal static class Backpressure
     private const int DeletionAllowanceBytes = 2048;
 
     /// <summary>The first full queue that the commit adds to. A message may always send messages, or a cycle of them could wait for itself.</summary>
-    public static string? FullQueueOf(Commit commit, IReadOnlyList<string> full) => commit.Outcomes
+    public static string? FullQueueOf(Commit commit, Func<Send, bool> lacksRoom) => commit.Outcomes
         .SelectMany(outcome => outcome.Sends.Where(send => !send.HasCancel && !(send.HasEntity && IsMessage(outcome))))
+        .Where(lacksRoom)
         .Select(Sends.QueueOf)
-        .FirstOrDefault(full.Contains);
+        .FirstOrDefault();
 
     /// <summary>Whether a quota holds the outcome back. It passes a message that shortens the backlog, or that only hands itself on.</summary>
     public static bool MayGrow(Outcome outcome, int stateBytes)

@@ -71,6 +71,7 @@ internal static class DeadLetterErasures
     {
         var item = new OwedItem(dead.Item)
         {
+            LimitKey = "",
             Call = new EntityCall { Key = dead.Item.Call.Key, Message = new Message { Name = dead.Item.Call.Message.Name } },
             Name = "",
             AfterErasure = ErasedWork.Unanswered,

@@ -120,6 +120,7 @@ internal static class DeadLetters
         {
             Id = former.Id,
             Queue = former.Queue,
+            LimitKey = former.LimitKey,
             Call = former.Call,
             HeadStartMs = HeadStart.Of(tables, former, context.Time),
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,

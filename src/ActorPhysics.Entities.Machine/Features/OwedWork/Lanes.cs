@@ -18,6 +18,7 @@ internal sealed class Lanes(EntityTables tables)
 
     // What the leader's scheduler has yet to hear of. It decides no state.
     private readonly Dictionary<(string Queue, LaneState State), byte[]> _lowestAdded = [];
+    private readonly Dictionary<string, ParkedChanges> _parkedChanges = new(StringComparer.Ordinal);
 
     /// <summary>Changes whenever a queue's index gets a row. It decides no state.</summary>
     public long Revision { get; private set; }
@@ -29,6 +30,15 @@ internal sealed class Lanes(EntityTables tables)
 
     /// <summary>The lowest key that an index has got since the last call; null if it got none.</summary>
     public byte[]? TakeLowestAdded(string queue, LaneState state) => _lowestAdded.Remove((queue, state), out byte[]? key) ? key : null;
+
+    public ParkedChanges ParkedChangesOf(string queue) => _parkedChanges.GetValueOrDefault(queue) ?? (_parkedChanges[queue] = new ParkedChanges());
+
+    /// <summary>Has the leader look at the parked lanes of every gate again.</summary>
+    public void NoteHandoff()
+    {
+        Revision += _parkedChanges.Count;
+        _parkedChanges.Clear();
+    }
 
     /// <summary>Queues an item behind the others of its lane.</summary>
     /// <param name="sender">The row of an entity that can open many lanes in the queue. Its items then take turns with those of others.</param>
@@ -73,6 +83,7 @@ internal sealed class Lanes(EntityTables tables)
         Unrank(key, lane);
         Release(key, lane.Head);
         tables.Queues.Count(lane.Head, -1);
+        lane.Gate = 0;
 
         int skipsLeft = context.MachineVersion >= EntityRequests.TimerJobVersion ? MaxSkippedFirings : 0;
 
@@ -107,10 +118,13 @@ internal sealed class Lanes(EntityTables tables)
     }
 
     /// <summary>Stores a lane whose head has changed, to be attempted again from a time on unless it runs or is ending.</summary>
-    public void Retry(ReadOnlySpan<byte> key, LaneRow lane, ulong time)
+    public void Retry(ReadOnlySpan<byte> key, LaneRow lane, ulong time) => Move(key, lane, LaneState.Waiting, time);
+
+    /// <summary>Stores a lane at another place in its queue's index.</summary>
+    public void Move(ReadOnlySpan<byte> key, LaneRow lane, LaneState state, ulong rank)
     {
         Unrank(key, lane);
-        Rank(key, lane, LaneState.Waiting, time);
+        Rank(key, lane, state, rank);
     }
 
     /// <summary>Removes an item's name and deadline, so that nothing cancels it any more.</summary>
@@ -156,6 +170,7 @@ internal sealed class Lanes(EntityTables tables)
     private void MakeHead(in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, OwedItem item)
     {
         lane.Head = item;
+        item.IsAlwaysLogged = tables.Queues.Change(item.Queue).Parked > 0;
         lane.Group = context.Coordinate.Group.Value;
         lane.ConfigEpoch = context.Coordinate.ConfigEpoch.Value;
         lane.LeaderEpoch = context.Coordinate.LeaderEpoch.Value;
@@ -171,6 +186,11 @@ internal sealed class Lanes(EntityTables tables)
     private void Unrank(ReadOnlySpan<byte> key, LaneRow lane)
     {
         tables.Store.Delete(OwedKeys.Index(key, lane));
+        if (lane.State == LaneState.Parked)
+        {
+            tables.Queues.Change(lane.Head.Queue).Parked--;
+            ParkedChangesOf(lane.Head.Queue).Add(lane.Gate);
+        }
 
         // A cancelled call leaves out of turn.
         if (lane is { State: LaneState.Ready, Head.Ending: Ending.None })
@@ -193,6 +213,12 @@ internal sealed class Lanes(EntityTables tables)
         byte[] index = OwedKeys.Index(key, lane);
         tables.Store.Add(index, []);
         Revision++;
+        if (lane.State == LaneState.Parked)
+        {
+            tables.Queues.Change(lane.Head.Queue).Parked++;
+            ParkedChangesOf(lane.Head.Queue).Add(lane.Gate, lane.Rank);
+        }
+
         if (!_lowestAdded.TryGetValue((lane.Head.Queue, lane.State), out byte[]? lowest) || index.AsSpan().SequenceCompareTo(lowest) < 0)
         {
             _lowestAdded[(lane.Head.Queue, lane.State)] = index;

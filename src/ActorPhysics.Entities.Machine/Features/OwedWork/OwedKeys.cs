@@ -9,9 +9,6 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The store keys of owed work. Each names the entity that owes it, and so moves with that entity.</summary>
 internal static class OwedKeys
 {
-    /// <summary>What precedes the entity in a key of the queue index: the table, the queue, the state and the rank.</summary>
-    public const int RankedBytes = PrefixBytes + sizeof(ulong);
-
     private const int PrefixBytes = 1 + sizeof(ulong) + 1;
 
     /// <summary>
@@ -39,12 +36,21 @@ internal static class OwedKeys
 
     public static byte[] IndexEnd(string queue, LaneState state) => IndexPrefix(queue, state + 1);
 
-    public static byte[] Index(ReadOnlySpan<byte> lane, LaneRow row) =>
-        [.. IndexPrefix(row.Head.Queue, row.State), .. Number(row.Rank), .. lane[1..]];
+    public static byte[] Index(ReadOnlySpan<byte> lane, LaneRow row) => row.State == LaneState.Parked
+        ? [.. Parked(row.Head.Queue, row.Gate, row.Rank), .. lane[1..]]
+        : [.. IndexPrefix(row.Head.Queue, row.State), .. Number(row.Rank), .. lane[1..]];
 
-    public static ulong RankOf(ReadOnlySpan<byte> index) => BinaryPrimitives.ReadUInt64BigEndian(index[PrefixBytes..]);
+    public static byte[] Parked(string queue, ulong gate, ulong rank) => [.. IndexPrefix(queue, LaneState.Parked), .. Number(gate), .. Number(rank)];
 
-    public static byte[] LaneOfIndex(ReadOnlySpan<byte> index) => [(byte)EntityTable.Lanes, .. index[RankedBytes..]];
+    /// <summary>What precedes the entity in a key of the queue index: the table, the queue, the state, a parked lane's gate, and the rank.</summary>
+    public static int RankedBytesOf(ReadOnlySpan<byte> index) =>
+        PrefixBytes + (index[PrefixBytes - 1] == (byte)LaneState.Parked ? sizeof(ulong) : 0) + sizeof(ulong);
+
+    public static ulong GateOf(ReadOnlySpan<byte> parked) => BinaryPrimitives.ReadUInt64BigEndian(parked[PrefixBytes..]);
+
+    public static ulong RankOf(ReadOnlySpan<byte> index) => BinaryPrimitives.ReadUInt64BigEndian(index[(RankedBytesOf(index) - sizeof(ulong))..]);
+
+    public static byte[] LaneOfIndex(ReadOnlySpan<byte> index) => [(byte)EntityTable.Lanes, .. index[RankedBytesOf(index)..]];
 
     public static byte[] Deadline(ulong time, ReadOnlySpan<byte> item) => [(byte)EntityTable.Deadlines, .. Number(time), .. item[1..]];
 

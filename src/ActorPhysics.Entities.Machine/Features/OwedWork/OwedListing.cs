@@ -13,6 +13,9 @@ internal static class OwedListing
 {
     private const int MaxDueTimersCounted = 1000;
 
+    private static readonly LaneState[] ListedStates =
+        [LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Admitted, LaneState.Ready, LaneState.Parked];
+
     /// <summary>The payload is left out.</summary>
     public static OutboundEffect ToEffect(ReadOnlySpan<byte> entity, OwedItem item)
     {
@@ -29,7 +32,7 @@ internal static class OwedListing
     /// <inheritdoc cref="IOwingMachine.ReadQueues"/>
     public static List<QueueStatus> ReadQueues(EntityTables tables, LogTime now)
     {
-        List<QueueStatus> queues = [.. tables.Queues.Rows.Select(row => new QueueStatus(row.Name, row.Pending, row.Dead, QueueCounts.OldestIn(row)))];
+        List<QueueStatus> queues = [.. tables.Queues.Rows.Select(StatusOf)];
         if (tables.DueTimers.Earliest > now.UnixMilliseconds)
         {
             return queues;
@@ -50,7 +53,7 @@ internal static class OwedListing
     /// <summary>The lanes that have failed come first.</summary>
     public static IEnumerable<OutboundEffect> ReadPending(EntityTables tables, string queue)
     {
-        foreach (LaneState state in (LaneState[])[LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Ready])
+        foreach (LaneState state in ListedStates)
         {
             for (StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, state), OwedKeys.IndexEnd(queue, state)); row.MoveNext();)
             {
@@ -109,6 +112,9 @@ internal static class OwedListing
             yield return DeadRow.Parser.ParseFrom(row.Value).Item;
         }
     }
+
+    private static QueueStatus StatusOf(QueueRow row) =>
+        new QueueStatus(row.Name, row.Pending, row.Dead, QueueCounts.OldestIn(row)).WithWaitingForLimit(row.Parked);
 
     private static IEnumerable<OwedItem> ItemsOf(EntityTables tables, byte[] key)
     {

@@ -18,7 +18,7 @@ internal sealed class OwedWorkFeature : Feature
         Staying(EntityTable.Gathers, Remains.DataUntilDelivered),
         Staying(EntityTable.NamedCalls, Remains.RowsWithoutData),
         Staying(EntityTable.Deadlines, Remains.RowsWithoutData).ByTime(),
-        Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = static _ => OwedKeys.RankedBytes },
+        Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = OwedKeys.RankedBytesOf },
         Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData) with
         {
             EntityAt = static _ => 1 + EffectIds.Bytes,
@@ -66,9 +66,15 @@ internal sealed class OwedWorkFeature : Feature
         {
             counts.Queues.Change(DeadRow.Parser.ParseFrom(value).Item.Queue).Dead += change;
         }
+        else if (key[0] == (byte)EntityTable.Lanes)
+        {
+            LaneRow lane = LaneRow.Parser.ParseFrom(value);
+            counts.Queues.Count(lane.Head, change);
+            counts.Queues.Change(lane.Head.Queue).Parked += lane.State == LaneState.Parked ? change : 0;
+        }
         else
         {
-            counts.Queues.Count(key[0] == (byte)EntityTable.Lanes ? LaneRow.Parser.ParseFrom(value).Head : OwedItem.Parser.ParseFrom(value), change);
+            counts.Queues.Count(OwedItem.Parser.ParseFrom(value), change);
         }
     }
 

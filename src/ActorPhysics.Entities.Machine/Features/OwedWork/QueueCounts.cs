@@ -52,6 +52,7 @@ internal sealed class QueueCounts(EntityTables tables)
         QueueRow queue = Change(item.Queue);
         queue.Pending += change;
         queue.OfErased += item.AfterErasure == 0 ? 0 : change;
+        KeyBacklogs.Count(queue, item.LimitKey, change);
 
         ulong second = item.Since / SecondMs;
         int place = 0;
@@ -84,6 +85,8 @@ internal sealed class QueueCounts(EntityTables tables)
             queue.Pending = 0;
             queue.Dead = 0;
             queue.OfErased = 0;
+            queue.Parked = 0;
+            queue.KeyCounts.Clear();
             queue.Ages.Clear();
         }
     }
@@ -96,6 +99,8 @@ internal sealed class QueueCounts(EntityTables tables)
             queue.Pending += added.Pending;
             queue.Dead += added.Dead;
             queue.OfErased += added.OfErased;
+            queue.Parked += added.Parked;
+            KeyBacklogs.Add(queue, added);
             AgeBucket[] ages = [.. queue.Ages.Concat(added.Ages.Clone()).OrderBy(bucket => bucket.From)];
             queue.Ages.Clear();
             Array.ForEach(ages, bucket => Append(queue.Ages, bucket));

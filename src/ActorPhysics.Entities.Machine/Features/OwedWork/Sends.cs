@@ -59,6 +59,7 @@ internal static class Sends
         Name = send.Name,
         Deadline = send.Deadline,
         IsUnordered = send.IsUnordered,
+        LimitKey = send.LimitKey,
         HeadStartMs = headStartMs,
         AfterErasure = send.AfterErasure,
     };

@@ -31,11 +31,18 @@ internal static class SettleCommand
 
     private static void Apply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement end)
     {
+        if (context.MachineVersion >= EntityRequests.LongCallsVersion && Places.Intercepts(lane, end))
+        {
+            Places.Obey(tables, context, lane, end);
+            return;
+        }
+
         if (context.MachineVersion >= EntityRequests.LongCallsVersion && !LoggedAttempts.Admit(tables, context, key, lane, end))
         {
             return;
         }
 
+        Places.Leave(tables, context, lane);
         OwedItem item = lane.Head;
         item.Attempts = Math.Max(item.Attempts, end.Attempts);
         item.SentAt = end.IsInDoubt ? 0 : Math.Max(item.SentAt, end.SentAt);

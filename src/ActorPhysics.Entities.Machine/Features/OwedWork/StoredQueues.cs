@@ -13,7 +13,8 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
 
     public long PendingBytes => machine.Tables.Queues.Rows.Sum(queue => queue.Pending) * machine.Tables.Lanes.BytesPerItem;
 
-    public bool IsFull(string queue, INodeCapacity capacity) => machine.Tables.Queues.Find(queue)?.Pending >= capacity.MaxBacklogOf(queue);
+    public bool IsFull(string queue, INodeCapacity capacity) => machine.Tables.Queues.Find(queue) is { } row
+        && (capacity.IsLimitedByKey(queue) ? KeyBacklogs.Longest(row) : row.Pending) >= capacity.MaxBacklogOf(queue);
 
     public List<string>? FindFull(INodeCapacity capacity)
     {
@@ -30,12 +31,15 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
         return full;
     }
 
-    public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues) =>
+    public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues, INodeCapacity capacity) =>
         EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
-            ? Backpressure.FullQueueOf(commit, queues)
+            ? Backpressure.FullQueueOf(commit, send => queues.Contains(Sends.QueueOf(send)) && !HasRoomUnderKey(send, capacity))
             : null;
 
     public void Settle(in ApplyContext context, Settlements settlements) => SettleCommand.Apply(machine.Tables, context, settlements);
 
     public void Adopt(in ApplyContext context, OutboxState outbox) => OutboxAdoption.Adopt(machine.Tables, context, outbox);
+
+    private bool HasRoomUnderKey(Send send, INodeCapacity capacity) => send.HasDestination && capacity.IsLimitedByKey(send.Destination)
+        && KeyBacklogs.Of(machine.Tables.Queues.Find(send.Destination)!, send.LimitKey) < capacity.MaxBacklogOf(send.Destination);
 }

@@ -114,6 +114,7 @@ internal static class ExportedRequests
         send.Name = item.Name;
         send.Deadline = item.Deadline;
         send.IsUnordered = item.IsUnordered;
+        send.LimitKey = item.LimitKey;
         return new AwaitedWork
         {
             Id = item.Id,

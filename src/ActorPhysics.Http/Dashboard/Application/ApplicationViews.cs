@@ -95,7 +95,8 @@ internal sealed record CollectionSize(string Name, bool IsList, long Count);
 internal sealed record TimerView(string Name, string Request, ulong DueAtMs, ulong PeriodMs, string? Cron, bool IsFired, bool IsDead);
 
 /// <param name="Receiver">Null for a call to another system.</param>
-internal sealed record PendingRow(string Queue, EntityName? Receiver, string Request, ulong SinceMs, uint Attempts, string? LastFailure);
+internal sealed record PendingRow(
+    string Queue, EntityName? Receiver, string Request, ulong SinceMs, uint Attempts, string? LastFailure, bool WaitsForLimit);
 
 /// <param name="Name">Empty for the mark of an erasure.</param>
 internal sealed record EventView(long Number, string Name, ulong AtMs, string Json);

@@ -86,7 +86,8 @@ internal sealed class EntityReader(EntityShards shards)
         item.Request,
         item.Since,
         item.Attempts,
-        showsFailure && item.LastFailure.Length > 0 ? item.LastFailure : null);
+        showsFailure && item.LastFailure.Length > 0 ? item.LastFailure : null,
+        item.WaitsForLimit);
 
     private static StateView ViewOf(EntityRow row) => new(
         StoredText.Format(row.State, isIndented: true),

@@ -67,5 +67,13 @@ interface EntityView {
 interface StateView { json: string; version: string; bytes: number; changedAtMs: number; collections: CollectionSize[] }
 interface CollectionSize { name: string; isList: boolean; count: number }
 interface TimerView { name: string; request: string; dueAtMs: number; periodMs: number; cron: string | null; isFired: boolean; isDead: boolean }
-interface PendingRow { queue: string; receiver: EntityName | null; request: string; sinceMs: number; attempts: number; lastFailure: string | null }
+interface PendingRow {
+  queue: string;
+  receiver: EntityName | null;
+  request: string;
+  sinceMs: number;
+  attempts: number;
+  lastFailure: string | null;
+  waitsForLimit: boolean;
+}
 interface EventView { number: number; name: string; atMs: number; json: string }

@@ -71,7 +71,9 @@ const timerTable = rows => table(["Timer", "Request", "Fires"], ["Due"], rows.ma
 
 /** @param {PendingRow[]} rows */
 const pendingTable = rows => table(["To", "Request"], ["Attempts", "Since"], rows.map(item => [
-  item.receiver ? entityWithType(item.receiver) : queueName(item.queue),
+  item.receiver
+    ? entityWithType(item.receiver)
+    : detailed(queueName(item.queue), item.waitsForLimit ? "waiting for max-running-per-key" : null),
   detailed(className(item.request), item.lastFailure ?? (item.queue === "$timers" ? "from a timer" : null)),
   number(item.attempts),
   moment(item.sinceMs),
