@@ -20,7 +20,8 @@ public sealed partial class FlagTests
     private static readonly HashSet<string> AllFlags = [.. FlagsByCommand.SelectMany(flags => flags), "--version"];
 
     // Of the template, of "dotnet publish" and of the benchmark scripts.
-    private static readonly string[] OtherProgramsFlags = ["--checkout", "--packages", "--store", "--self-contained", "--entries", "--work"];
+    private static readonly string[] OtherProgramsFlags =
+        ["--checkout", "--cluster-name", "--empty", "--packages", "--store", "--self-contained", "--entries", "--work"];
 
     private static IEnumerable<Mention> Code => Mention.Spans.Concat(Mention.Blocks);
 
