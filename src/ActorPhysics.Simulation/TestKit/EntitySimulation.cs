@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Runs;
@@ -78,6 +79,15 @@ public sealed class EntitySimulation
         public Exception? Thrown { get; private set; }
 
         public override Judgement Judge() => new([]);
+
+        /// <summary>The rest of a policy would not fit into a run of a few seconds.</summary>
+        public override NodeOptions Configure(NodeOptions options)
+        {
+            options = base.Configure(options);
+            IEnumerable<DestinationPolicySettings> limits = Effects.Policies.Where(each => each.Value.MaxRunningPerKey is not null)
+                .Select(each => new DestinationPolicySettings { Name = each.Key, MaxRunningPerKey = each.Value.MaxRunningPerKey });
+            return options with { Effects = options.Effects with { Policies = [.. options.Effects.Policies, .. limits] } };
+        }
 
         protected override async Task RoundAsync(EntityClient client)
         {

@@ -65,6 +65,31 @@ public sealed class LongCallTests : IAsyncLifetime
     }
 
     [Theory]
+    [BothHosts]
+    [InlineData(Host.SeveralLoops)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task A_limit_holds_through_moved_leaders_a_split_and_a_merge(Host host)
+    {
+        await StartAsync(host, nodes: 3, "policies = [{ name = logged, max-running-per-key = 2 }]");
+        await BeginAsync("logged", Ids[..2]);
+        await Task.WhenAll(Ids[2..].Select(id => _cluster.EntitiesOf(1).Get<Video>(id).AskAsync(new Publish("logged", "waits"))));
+
+        await _cluster.SucceedsAsync("split", "entities", "1");
+        await _cluster.SucceedsAsync("merge", "entities", "3");
+        await LeadAsync(2);
+        Assert.Equal(2, _runs.Count);
+
+        await _cluster.EntitiesOf(1).Get<Video>(Ids[0]).AskAsync(new Abandon());
+        await HostCluster.UntilAsync(() => Task.FromResult(_runs.Count > 2));
+        await LeadAsync(3);
+        Assert.Equal(3, _runs.Count);
+
+        _finish.SetResult();
+        Assert.All(await Task.WhenAll(Ids[1..].Select(ResultAsync)), result => Assert.Equal("done", result));
+        Assert.Equal(Ids.Length, _runs.Count);
+    }
+
+    [Theory]
     [InlineData(Host.Standalone, 1, "plain")]
     [InlineData(Host.Standalone, 3, "logged")]
     [InlineData(Host.Akka, 3, "logged")]
