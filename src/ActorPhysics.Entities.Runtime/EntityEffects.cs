@@ -31,10 +31,10 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller) : IEffec
             return;
         }
 
-        // The outbox forgets its attempts when the shard takes the call into its store, as a new shard soon does.
-        if (node.Policies.Of(delivery.Effect.Destination).MostAttempts == 1)
+        // The outbox keeps no limit, and forgets its attempts when the shard takes the call into its store, as a new shard soon does.
+        if (node.Policies.Of(delivery.Effect.Destination) is { MostAttempts: 1 } or { MaxRunningPerKey: not null })
         {
-            DeliveryResult held = DeliveryResult.Failed("A call with one attempt waits until every replica of its shard has reported its version.");
+            DeliveryResult held = DeliveryResult.Failed("The call waits until every replica of its shard has reported its version.");
             _ended.Add((ended, held with { MustRetry = true }));
             return;
         }

@@ -241,6 +241,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             LimitKey = options?.LimitKey is { } key ? Names.Require(key, "call's limit key") : TenantUnderLimit(destination),
             Subject = SubjectOf(request),
         };
+        call.IsLimitedByTenant = options?.LimitKey is null && call.LimitKey.Length > 0;
         object? copy = Copies is null ? null : ServiceRequests.Read(request.GetType(), message.Json.Memory);
         return new PreparedSend(call, Entity: null, destination, copy);
     }

@@ -63,7 +63,7 @@ internal static class Outcomes
 
         if (machineVersion < EntityRequests.LongCallsVersion && LimitKeys.AreIn(outcome))
         {
-            LimitKeys.RemoveFrom(outcome);
+            LimitKeys.RemoveTenantsFrom(outcome);
         }
 
         if (machineVersion < EntityRequests.KeptStateVersion && RepeatedWork.IsIn(outcome))

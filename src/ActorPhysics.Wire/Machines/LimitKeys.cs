@@ -8,13 +8,15 @@ internal static class LimitKeys
     public static bool AreIn(Outcome outcome) => (outcome.Sends.Count > 0 && outcome.Sends.Any(HasKey))
         || outcome.PutBack?.Awaited.Any(static work => HasKey(work.Send)) == true;
 
-    public static void RemoveFrom(Outcome outcome)
+    /// <summary>A key that the handler has chosen stays, so that the shard refuses the call and does not count it under another key.</summary>
+    public static void RemoveTenantsFrom(Outcome outcome)
     {
-        foreach (Send send in outcome.Sends.Concat(outcome.PutBack?.Awaited.Select(static work => work.Send) ?? []))
+        foreach (Send send in outcome.Sends.Where(static send => send.IsLimitedByTenant))
         {
             send.LimitKey = "";
+            send.IsLimitedByTenant = false;
         }
     }
 
-    private static bool HasKey(Send send) => send.LimitKey.Length > 0;
+    private static bool HasKey(Send send) => send.LimitKey.Length > 0 || send.IsLimitedByTenant;
 }

@@ -264,9 +264,11 @@ public sealed class CallLimitTests
     public void A_shard_of_an_earlier_version_keeps_its_own_calls_within_the_limit()
     {
         var old = new TestShard(EntityRequests.ProcessVersion) { Policy = new OutboxPolicy { MaxRunningPerKey = 2 } };
-        Outcome outcome = TestShard.Sending(CallOf("a"), CallOf("a"), CallOf("a"));
-        Assert.Equal(EntityRequests.LongCallsVersion, EntityRequests.VersionOf(old.RequestOf("t/a", outcome)));
+        Outcome withOwnKey = TestShard.Sending(CallOf("a"));
+        withOwnKey.FitSendsTo(EntityRequests.ProcessVersion);
+        Assert.Equal(EntityRequests.LongCallsVersion, EntityRequests.VersionOf(old.RequestOf("t/a", withOwnKey)));
 
+        Outcome outcome = TestShard.Sending(Enumerable.Repeat(new Send(CallOf("a")) { IsLimitedByTenant = true }, 3));
         outcome.FitSendsTo(EntityRequests.ProcessVersion);
         old.Commit("t/a", outcome);
 
