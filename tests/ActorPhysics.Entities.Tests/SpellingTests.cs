@@ -32,13 +32,18 @@ public sealed class SpellingTests
     [Fact]
     public void Indexed_members_keep_their_escapes_in_a_large_state()
     {
-        string stored = Stored.After<Page>(page => page.Text += "!", Stored.After<Page>(page => page.Text = Long));
+        string text = string.Concat(Enumerable.Repeat(Long, 15));
+        string stored = Stored.After<Page>(page => page.Text += "!", Stored.After<Page>(page => page.Text = text));
 
         byte[] state = Encoding.UTF8.GetBytes(stored);
         Assert.Contains("<я😀", stored, StringComparison.Ordinal);
         Assert.Equal(Escaped("Яна").ToByteArray(), Assert.Single(IndexRows.ValuesIn(state, "author"u8)));
         Assert.Equal(Escaped("<b>").ToByteArray(), Assert.Single(IndexRows.ValuesIn(state, "tags"u8)));
     }
+
+    [Fact]
+    public void A_state_that_fits_with_its_escapes_keeps_them() =>
+        Assert.Contains(Escaped(Long).ToStringUtf8(), Stored.After<Page>(page => page.Text = Long), StringComparison.Ordinal);
 
     [Fact]
     public void A_handler_that_only_reads_leaves_either_spelling_alone()

@@ -24,8 +24,8 @@ internal sealed class EntityType
     /// <summary>Of all that one call stores and sends.</summary>
     public const int MaxOutcomeBytes = 768 * 1024;
 
-    // A smaller state would gain too little for a second pass.
-    private const int MinCompactedBytes = 4 * 1024;
+    // A state that release 0.5.0 could store keeps its bytes, so that release finds it also by an index that this build lacks.
+    private const int MinCompactedBytes = StoredCodec.MaxValueBytes + 1;
 
     private readonly Dictionary<string, Handler> _byName = new(StringComparer.Ordinal);
     private readonly Dictionary<Type, Handler> _byMessage = [];

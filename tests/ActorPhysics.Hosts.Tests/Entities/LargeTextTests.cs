@@ -17,7 +17,7 @@ public sealed class LargeTextTests
         await using HostCluster cluster = await StartAsync(Host.Standalone);
         EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Eventually.Patience);
         await Task.WhenAll(Enumerable.Range(0, 200).Select(number =>
-            entities.Get<Article>($"{number:D3}").AskAsync(new Write(number < 196 ? "Юля" : "Яна", new(new string('я', number % 2 * 1000))))));
+            entities.Get<Article>($"{number:D3}").AskAsync(new Write(number < 196 ? "Юля" : "Яна", new(new string('я', number % 2 * 45_000))))));
 
         EntityClient later = EntityClient.Remote(await cluster.ConnectAsync()).WithTimeout(Eventually.Patience);
         EntityPage<IndexedArticle> found = await later.States<IndexedArticle>("article").FindAsync(article => article.Author, "Яна");
