@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -79,6 +80,7 @@ public sealed class CallLimitTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void More_keys_than_the_leader_keeps_track_of_all_get_their_places()
     {
         Shard.Paused = PausedQueues.All;
