@@ -14,6 +14,7 @@
 - { name: Long and costly calls, href: entities-long-calls.md }
 - { name: "Ask other entities", href: entities-asking.md }
 - { name: Processes, href: entities-processes.md }
+- { name: Many calls and children, href: entities-children.md }
 - { name: Bulk jobs and schedules, href: entities-jobs.md }
 - { name: "Queries and unique values", href: entities-queries.md }
 - { name: "Events and reports", href: entities-events.md }
@@ -140,6 +141,7 @@
     - href: design/membership.md
     - href: design/outbox.md
     - href: design/processes.md
+    - href: design/children.md
     - href: design/scheduler.md
     - href: design/http-keys.md
     - href: design/overload.md

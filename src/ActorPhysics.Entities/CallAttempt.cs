@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
@@ -29,7 +30,7 @@ public sealed class CallAttempt
             string[] key = item.Call.Key.ToStringUtf8().Split('/', 2);
             EntityType = key[0];
             EntityId = key[1];
-            Name = item.Name.Length == 0 ? null : item.Name;
+            Name = StepTags.IsGivenName(item.Name) ? item.Name : null;
             Entities = Running.Entities;
             _checkpoint = item.Checkpoint;
         }

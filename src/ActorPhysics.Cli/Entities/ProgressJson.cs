@@ -46,7 +46,8 @@ internal static class ProgressJson
             ["name"] = row.Event.Name,
             ["data"] = ValueOf(row.Event.Json),
         }),
-        ["mayHaveMore"] = entity.HasMoreTimers || entity.HasMorePending || entity.HasOlderEvents || entity.HasMoreChildren || report.MayHaveMoreFailures,
+        ["mayHaveMore"] = entity.HasMoreTimers || entity.HasMorePending || entity.HasOlderEvents || entity.HasMoreChildren
+            || report.MayHaveMoreFailures,
     };
 
     private static JsonNode? ValueOf(ByteString json) => json.IsEmpty ? null : JsonNode.Parse(json.Span);

@@ -131,11 +131,11 @@ internal static class ServiceAnswers
     }
 
     /// <param name="answer">A handler's parameter.</param>
-    /// <param name="read">Its type, or that of one of its answers.</param>
-    public static Func<Message, object> ReaderFor(ParameterInfo answer, Type read)
+    /// <param name="read">The type of one of its answers; null for its own type.</param>
+    public static Func<Message, object> ReaderFor(ParameterInfo answer, Type? read = null)
     {
         NullabilityInfo reply = new NullabilityInfoContext().Create(answer).GenericTypeArguments[1];
-        string method = read.GetGenericTypeDefinition() switch
+        string method = (read ?? answer.ParameterType).GetGenericTypeDefinition() switch
         {
             var kind when kind == typeof(Answers<,>) => nameof(DecodeAll),
             var kind when kind == typeof(LateAnswer<,>) => nameof(DecodeLate),

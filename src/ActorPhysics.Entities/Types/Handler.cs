@@ -31,7 +31,7 @@ internal sealed class Handler
         Type? generic = message.IsGenericType ? message.GetGenericTypeDefinition() : null;
         bool isAnswer = generic == typeof(Answer<,>) || generic == typeof(Answers<,>) || generic == typeof(LateAnswer<,>);
         Type request = isAnswer ? message.GenericTypeArguments[0] : message;
-        _readAnswer = isAnswer ? ServiceAnswers.ReaderFor(method.GetParameters()[0], message) : null;
+        _readAnswer = isAnswer ? ServiceAnswers.ReaderFor(method.GetParameters()[0]) : null;
         Name = generic switch
         {
             _ when generic == typeof(Answer<,>) => AnswerName(request),

@@ -51,23 +51,29 @@ internal static class StepItems
     /// <summary>Adds the parent and some children. Those for which the step waits come first.</summary>
     public static EntityDetails WithLinks(this EntityDetails details, EntityTables tables, ByteString entity)
     {
-        StepWorkRow process = Read(Main, ProcessKey, limit: 0, StepWorkRow.Parser).FirstOrDefault() ?? new StepWorkRow();
+        StepWorkRow process = ReadProcess(tables, entity);
         ByteString[] children =
         [
             .. process.FanOuts.Where(static each => each.HasChildType).SelectMany(each => each.Running.Select(item => KeyOfChild(each, item)))
-                .Union(Read(Children, "", MaxShownChildren + 1, Send.Parser).Select(static link => link.Entity)),
+                .Union(Read(tables, entity, Children, "", MaxShownChildren + 1, Send.Parser).Select(static link => link.Entity)),
         ];
         details.Parent = ByteString.CopyFromUtf8(process.Parent?.Key ?? "");
         details.Children.Add(children.Take(MaxShownChildren));
         details.HasMoreChildren = children.Length > MaxShownChildren;
         return details;
-
-        IEnumerable<T> Read<T>(string map, string from, int limit, MessageParser<T> parser)
-            where T : class, IMessage<T> => details.Row.Collections
-            .Where(each => each.Name == map)
-            .Select(each => new ReadItems { Collection = each.Id, From = ByteString.CopyFromUtf8(from), Limit = limit })
-            .SelectMany(read => ItemRows.Read(tables, entity.Span, read).Items)
-            .Select(item => TryDecode(item.Value, parser))
-            .OfType<T>();
     }
+
+    public static bool HasWonFanOut(EntityTables tables, ByteString entity) =>
+        ReadProcess(tables, entity).FanOuts.Any(static each => each.Phase == FanOutPhase.Won);
+
+    private static StepWorkRow ReadProcess(EntityTables tables, ByteString entity) =>
+        Read(tables, entity, Main, ProcessKey, limit: 0, StepWorkRow.Parser).FirstOrDefault() ?? new StepWorkRow();
+
+    private static IEnumerable<T> Read<T>(EntityTables tables, ByteString entity, string map, string from, int limit, MessageParser<T> parser)
+        where T : class, IMessage<T> => tables.Rows.ReadHead(entity.Span).Collections
+        .Where(each => each.Name == map)
+        .Select(each => new ReadItems { Collection = each.Id, From = ByteString.CopyFromUtf8(from), Limit = limit })
+        .SelectMany(read => ItemRows.Read(tables, entity.Span, read).Items)
+        .Select(item => TryDecode(item.Value, parser))
+        .OfType<T>();
 }
