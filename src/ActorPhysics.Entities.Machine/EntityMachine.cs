@@ -151,6 +151,15 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         }
     }
 
+    public void OnVersionRaised(int former, int current, LogTime now)
+    {
+        if (former is >= EntityRequests.SchedulerVersion and < EntityRequests.KeptStateVersion && current >= EntityRequests.LongCallsVersion)
+        {
+            HeadStart.NoteUpgrade(Tables, now);
+            Tables.Save();
+        }
+    }
+
     public UntracedPage FindUntraced(ByteString from) => UntracedFeature.Find(Tables, from);
 
     public bool IsRemoving(ulong clock) => Array.Exists(Feature.All, feature => feature.IsRemoving(Tables, clock));

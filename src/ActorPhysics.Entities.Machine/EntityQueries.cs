@@ -26,6 +26,7 @@ internal static class EntityQueries
         Operation.TicketStatus => GateMessages.StatusOf(tables, request.Key, request.TicketStatus),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.Report => TypeReports.Read(tables, request.Report),
+        Operation.Unsettled => UnfinishedErasures.ReadPage(tables, request.Unsettled),
         Operation.CountAt => Count(tables, request.CountAt),
         Operation.History => EventRows.ReadHistory(tables, request.Key.Span, request.History),
         Operation.DetailsBefore => EntityInspection.Read(tables, request.Key, request.DetailsBefore),

@@ -326,7 +326,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                 }
             }
 
-            marks = EntityMarks.Read(tables, key.Span, batch);
+            marks = EntityMarks.Read(tables, key.Span, batch, replica.Engine.State.Time);
         }
         catch (InvariantViolationException storeFailed)
         {

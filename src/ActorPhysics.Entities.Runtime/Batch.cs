@@ -146,7 +146,8 @@ internal sealed class Batch(
                 return (await RepairAsync(call.Call).ConfigureAwait(false), null);
             }
 
-            bool isLate = LateMessages.IsOwn(call.Call, Marks.Erasure);
+            LateMessages.RequireSettled(call.Call, Marks);
+            bool isLate = LateMessages.IsOwn(call.Call, Marks.Erasure) && !LateMessages.CountsAgain(call.Call, Marks);
             if (isLate && LateMessages.WithoutHandler(call.Call) is { } unhandled)
             {
                 return (unhandled, null);
@@ -159,7 +160,7 @@ internal sealed class Batch(
                 return (new Outcome { Reply = new CallReply() }, null);
             }
 
-            var source = new WorkSource(machineVersion, call.Origin, Marks.Firing);
+            var source = new WorkSource(machineVersion, call.Origin, Marks.Firing, Marks.HeadStartOfFiring);
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = WaitEnds };
             StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =
@@ -169,7 +170,7 @@ internal sealed class Batch(
                 outcome = LateMessages.OnlySendsOf(call.Call, Marks.Erasure, outcome);
                 after = State;
             }
-            else if (Marks.Erasure is { } erasure)
+            else if (Marks is { Erasure: { } erasure, IsPutBack: false })
             {
                 LateMessages.RequireNoReturn(call.Call, erasure, exists: !State.Bytes.IsEmpty, outcome, nowMs);
             }
@@ -177,6 +178,7 @@ internal sealed class Batch(
             if (call.IsDelivery)
             {
                 runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
+                LegacyKeys.RemoveSubjects(outcome, source, owner.Key, services.Flows.Logger);
             }
 
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);

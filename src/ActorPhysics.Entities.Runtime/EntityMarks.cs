@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -12,16 +13,30 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     /// <summary>The effect id of the timer's firing with which the batch begins; null if it has none.</summary>
     public ByteString? Firing { get; init; }
 
-    public static EntityMarks Read(EntityTables tables, ReadOnlySpan<byte> entity, List<PendingCall> batch)
+    /// <summary>The <see cref="HeadStart"/> of that firing.</summary>
+    public ulong HeadStartOfFiring { get; init; }
+
+    /// <inheritdoc cref="UnfinishedErasures.IsPutBack"/>
+    public bool IsPutBack { get; init; }
+
+    /// <summary>Whether a restore has erased the entity, and an operator has neither put it back nor dropped its note.</summary>
+    public bool IsUnsettled { get; init; }
+
+    public static EntityMarks Read(EntityTables tables, ReadOnlySpan<byte> entity, List<PendingCall> batch, LogTime now)
     {
         TimerRow? timer = batch is [{ Origin: { TimerToken: not 0 } origin }, ..] ? TimerRows.FindAwaited(tables, entity, origin) : null;
-        ByteString? firing = timer is null ? null : EffectIds.OfFiring(entity, timer);
+        EntityMarks marks = timer is null
+            ? default
+            : new EntityMarks { Firing = EffectIds.OfFiring(entity, timer), HeadStartOfFiring = HeadStart.Of(tables, timer, now) };
         if (batch.TrueForAll(static each => each.Call is { Queued: null, Repair: null }))
         {
-            return new EntityMarks { Firing = firing };
+            return marks;
         }
 
         ulong token = batch[0].Call.Repair?.PutBack is null ? 0 : PutBacksFeature.TokenOf(tables, entity);
-        return new EntityMarks(AreRead: true, Tombstones.Find(tables, entity), token) { Firing = firing };
+        Tombstone? erasure = Tombstones.Find(tables, entity);
+        bool isPutBack = UnfinishedErasures.IsPutBack(tables, entity, erasure);
+        bool isUnsettled = !isPutBack && UnfinishedErasures.HasNote(tables, entity, erasure);
+        return marks with { AreRead = true, Erasure = erasure, PutBackToken = token, IsPutBack = isPutBack, IsUnsettled = isUnsettled };
     }
 }

@@ -15,6 +15,20 @@ internal static class LateMessages
     public static bool IsOwn(EntityCall call, Tombstone? erasure) =>
         call.Queued is { Number: not 0 } queued && (queued.AfterErasure != 0 || queued.Number < erasure?.Clock);
 
+    /// <summary>Whether an own message is of the time to which its entity was put back.</summary>
+    public static bool CountsAgain(EntityCall call, EntityMarks marks) => marks.IsPutBack && call.Queued.AfterErasure < ErasedWork.Unanswered;
+
+    /// <summary>A handler that finds no entity would drop or refund what the former cluster has booked.</summary>
+    /// <exception cref="EntityException">The message must wait.</exception>
+    public static void RequireSettled(EntityCall call, EntityMarks marks)
+    {
+        if (marks.IsUnsettled && call.Queued is { AfterErasure: < ErasedWork.Unanswered } && (call.Queued.Number == 0 || IsOwn(call, marks.Erasure)))
+        {
+            throw new EntityException(
+                EntityFailure.SetAside, "A restore has erased the entity. This waits until you put it back, or drop its dead letter in '$erasures'.");
+        }
+    }
+
     /// <summary>The outcome of an own message that no handler gets; null if one does.</summary>
     /// <exception cref="RefusedException">It tells of a failure, which so becomes a dead letter.</exception>
     public static Outcome? WithoutHandler(EntityCall call)
@@ -61,9 +75,14 @@ internal static class LateMessages
 
         // An erasure under a clock that was far ahead says nothing about the messages after its correction.
         bool isEarlier = queued.Since < erasure.Time && erasure.Time <= nowMs + (2 * ClockSkew.MaxMs);
-        if (isEarlier || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin)))
+        if (isEarlier)
         {
             throw new RefusedException("The entity was erased after this message was sent, and the message would bring it back.");
+        }
+
+        if (erasure.IsRepeated && IsSentAgainByRestore(call.Origin))
+        {
+            throw new RefusedException("A restore has erased the entity, and the former cluster may have sent this before that erasure.");
         }
     }
 

@@ -53,6 +53,12 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack);
         }
 
+        if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })
+        {
+            // A state alone also ends the wait of the entity's messages.
+            (outcome.PutBack ??= new PutBack()).Token = marks.Erasure.Clock;
+        }
+
         return (outcome, new StoredState(after, Items: Repair.PutBack is null ? before.Items : null));
     }
 

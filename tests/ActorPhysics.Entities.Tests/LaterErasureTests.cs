@@ -45,6 +45,7 @@ public sealed class LaterErasureTests
         TestShard shard = kind == "earlier release" ? new TestShard(EntityRequests.ProcessVersion) : _shard;
         shard.Apply(Storing(Person, Secret));
         TestShard later = shard.Restart();
+        later.Wait(1000);
         later.Commit(Person, kind switch
         {
             "kept state" => new Outcome { Erases = true },
@@ -60,6 +61,9 @@ public sealed class LaterErasureTests
         shard.Machine.EraseAgain(shard.State, EraseIn(later, Person), taker: default);
 
         Assert.Empty(StatesIn(shard));
+        Tombstone? repeated = Tombstones.Find(shard.Machine.Tables, "t/person"u8);
+        Assert.Equal(named != "", UnfinishedErasures.HasNote(shard.Machine.Tables, "t/person"u8, repeated));
+        Assert.All(shard.Machine.ReadDead(), note => Assert.Equal(later.Now, note.GivenUpAt.UnixMilliseconds));
         shard = shard.Restore(incarnation: 8);
         shard.Commit(Person, Erasure);
         shard.ChangeDead(DeadLetterAction.ForceRequeue);

@@ -103,8 +103,10 @@ internal sealed class ControlCommands(StateContents state)
             return CommandStatus.Malformed;
         }
 
+        int former = state.MachineVersion;
         state.Parts.Version.Raise(version);
         state.RequireSupportedVersion();
+        (state.Machine as IRestoreAware)?.OnVersionRaised(former, state.MachineVersion, state.Time);
         return CommandStatus.Applied;
     }
 

@@ -1,3 +1,5 @@
+using ActorPhysics.Core.Time;
+
 namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>A machine that must know when its history may have gone further elsewhere.</summary>
@@ -5,4 +7,9 @@ internal interface IRestoreAware
 {
     /// <summary>The state comes from a backup or a forced recovery, and is the first of a new incarnation.</summary>
     void OnRestored(int machineVersion);
+
+    /// <summary>Work that is done again from now on may first have been done under the former version.</summary>
+    void OnVersionRaised(int former, int current, LogTime now)
+    {
+    }
 }

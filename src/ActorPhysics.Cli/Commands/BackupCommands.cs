@@ -108,7 +108,8 @@ internal static class BackupCommands
 
             BackupSummary summary = BackupFile.Restore(() => backup.Sections, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
             WarnOfMissedErasures(backup);
-            return Task.FromResult(Report("restored", backup.SizeBytes, summary, folder, parsed.GetValue(json)));
+            return Task.FromResult(
+                Report("restored", backup.SizeBytes, summary, folder, parsed.GetValue(json), unfinished: backup.ReadUnfinishedErasures()));
         });
         return command;
     }

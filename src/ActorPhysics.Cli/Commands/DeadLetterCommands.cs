@@ -82,6 +82,14 @@ internal sealed class DeadLetterCommands
         }
 
         Print(changed, inDoubt, filter.Ids.Count, parsed.GetValue(_scope.Json));
+        long left = survey.Pages.Sum(each => (long)each.Value.DeadCount) - changed - inDoubt;
+        if (!_isDrop && left > 0 && (parsed.GetValue(_all) || changed + inDoubt < Math.Max(1, filter.Ids.Count)))
+        {
+            string others = parsed.GetValue(_all) ? "" : "do not match, or ";
+            await Console.Error.WriteLineAsync($"{left} stay dead. They {others}are of erased entities and can only be dropped. "
+                + "'actorphysics outbox --dead' says what each lacks.").ConfigureAwait(false);
+        }
+
         return survey.ReportGap() == ExitCodes.Done && inDoubt == 0 && changed >= filter.Ids.Count ? ExitCodes.Done : ExitCodes.Failed;
     }
 

@@ -220,7 +220,13 @@ internal sealed class EntityImport(EntityRepairer repairer)
     {
         try
         {
-            return EntityLine.Read(text);
+            var line = EntityLine.Read(text);
+            if (line.LacksAwaited)
+            {
+                PastStates.WarnOfAwaited(line.Key);
+            }
+
+            return line;
         }
         catch (Exception fault) when (fault is FormatException or EntityException)
         {

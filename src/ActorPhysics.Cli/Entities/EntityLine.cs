@@ -23,8 +23,10 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>Stands for the <see cref="OwnMembersMark"/>, which is white space that tools for JSON drop.</summary>
     private const string LastOwnMember = "lastOwnMember";
 
+    private const string LacksWorkMember = "lacksAwaited";
+
     private static readonly string[] Members =
-        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", .. EntityContents.Members];
+        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", LacksWorkMember, .. EntityContents.Members];
 
     /// <summary>Null if the line has only a state.</summary>
     public PutBack? Contents { get; init; }
@@ -35,10 +37,14 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>If the entity had begun again after an erasure: the clock of that.</summary>
     public ulong AfterErasure { get; init; }
 
+    /// <inheritdoc cref="BackupEntity.AwaitsAnswer"/>
+    public bool LacksAwaited { get; init; }
+
     public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
 
     public static string Write(BackupEntity entity, LogTime asOf) =>
-        $"{Write(entity.Row)[..^1]},\"asOf\":\"{ArchiveTime.Text(asOf)}\"{EntityContents.Write(entity.Contents)}}}";
+        $"{Write(entity.Row)[..^1]},\"asOf\":\"{ArchiveTime.Text(asOf)}\"{EntityContents.Write(entity.Contents)}"
+        + (entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}");
 
     /// <param name="row">With its key.</param>
     public static string Write(EntityRow row)
@@ -78,6 +84,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null)
         {
             Contents = EntityContents.Read(json),
+            LacksAwaited = json.TryGetProperty(LacksWorkMember, out _),
             AsOf = json.TryGetProperty("asOf", out JsonElement asOf) ? TimeOf(asOf) : 0,
             AfterErasure = json.TryGetProperty("afterErasure", out _) ? ParseVersion(StringOf(json, "afterErasure")) : 0,
         };

@@ -47,7 +47,7 @@ internal sealed class PastStates
         string name = TerminalText.Escape(entity.Row.Key.ToStringUtf8());
         if (entity.AwaitsAnswer)
         {
-            Console.Error.WriteLine($"check {name}: it was waiting for an answer or for its own message, which does not come a second time");
+            WarnOfAwaited(entity.Row.Key);
         }
 
         long bytes = entity.Contents.Collections.Sum(collection => collection.Items.Sum(item => (long)item.CalculateSize()));
@@ -60,6 +60,9 @@ internal sealed class PastStates
         Console.Error.WriteLine($"{name} is left out: its line would have more than {ByteLines.MaxLineBytes >> 20} MiB");
         return null;
     }
+
+    public static void WarnOfAwaited(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(
+        $"check {key.ToStringUtf8()}: it was waiting for an answer or for its own message, which does not come a second time"));
 
     public static void WarnOfUnsettled(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(
         $"check {key.ToStringUtf8()}: a transaction, split or merge was changing it, and the export has what it was before"));

@@ -51,7 +51,7 @@ internal static class LaterErasures
             if (shard.Ownership?.Owns(erasure.Key.Span) != false)
             {
                 erasure.OvertakenCommit = UndecidedVersionOf(shard, erasure.Key);
-                RepeatOnce(tables, shard.Applied, shard.Time, erasure);
+                RepeatOnce(tables, shard.Applied, shard.Time, erasure, notedAt: new LogTime(erasure.Time));
             }
             else if (hasLeft || taker == shard.Applied.Group)
             {
@@ -131,11 +131,12 @@ internal static class LaterErasures
         return requests.FirstOrDefault(request => request.Key == key)?.Commit?.Version ?? 0;
     }
 
-    private static void RepeatOnce(EntityTables tables, Coordinate at, LogTime now, Tombstone erasure)
+    /// <param name="notedAt">For the notes, if the shard still has the time of its backup.</param>
+    private static void RepeatOnce(EntityTables tables, Coordinate at, LogTime now, Tombstone erasure, LogTime? notedAt = null)
     {
         if (Tombstones.ClockOf(tables, erasure.Key.Span) < erasure.Clock)
         {
-            UnfinishedErasures.Note(tables, erasure, now);
+            UnfinishedErasures.Note(tables, erasure, notedAt ?? now);
             Erase(tables, at, now, erasure);
         }
     }

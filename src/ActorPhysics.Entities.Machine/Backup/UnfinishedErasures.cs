@@ -14,6 +14,8 @@ namespace ActorPhysics.Entities.Machine;
 internal static class UnfinishedErasures
 {
     private const string Request = "$erasure";
+    private const string LostCommit = "was in a transaction at the restore point, which has committed. Its state of that time lacks that.";
+    private const int RowsPerPage = 512;
 
     // No other work has this clock, so the notes lie together among the dead letters.
     private const ulong ClockOfIds = 1;
@@ -21,9 +23,11 @@ internal static class UnfinishedErasures
     /// <summary>Call before the entity is erased again.</summary>
     public static void Note(EntityTables tables, Tombstone erasure, LogTime now)
     {
-        if (string.Join("; ", GapsOf(tables, erasure)) is { Length: > 0 } gaps)
+        ulong version = tables.Rows.ReadHead(erasure.Key.Span).Version;
+        bool mayHaveState = version != 0 || OwedListing.ReadPendingOf(tables, erasure.Key).Any();
+        if (Describe(erasure, mayHaveState, hasOtherState: version != 0 && version != erasure.Effects?.ErasedVersion) is { } text)
         {
-            Add(tables, erasure, erasure.Key, $"was erased again by a restore, but {gaps}.", now);
+            Add(tables, erasure, erasure.Key, text, now);
         }
 
         foreach (ByteString other in erasure.Effects?.Others ?? [])
@@ -32,8 +36,53 @@ internal static class UnfinishedErasures
         }
     }
 
-    public static void NoteLostCommit(EntityTables tables, Tombstone erasure, LogTime now) => Add(
-        tables, erasure, erasure.Key, "was in a transaction at the restore point, which has committed. Its state of that time lacks that.", now);
+    public static void NoteLostCommit(EntityTables tables, Tombstone erasure, LogTime now) => Add(tables, erasure, erasure.Key, LostCommit, now);
+
+    /// <summary>Whether a restore has repeated the entity's last erasure, and an operator has put the entity back since.</summary>
+    public static bool IsPutBack(EntityTables tables, ReadOnlySpan<byte> entity, Tombstone? erasure) =>
+        erasure is { IsRepeated: true } && PutBacksFeature.TokenOf(tables, entity) != 0 && tables.Rows.ReadHead(entity).Version != 0;
+
+    /// <summary>Whether the entity's last erasure has a note. Its id follows from its text, of which there are few.</summary>
+    public static bool HasNote(EntityTables tables, ReadOnlySpan<byte> entity, Tombstone? erasure)
+    {
+        if (erasure is not { IsRepeated: true } || !HasAny(tables))
+        {
+            return false;
+        }
+
+        ByteString key = ByteString.CopyFrom(entity);
+        string?[] texts =
+        [
+            Describe(erasure, mayHaveState: true, hasOtherState: true),
+            Describe(erasure, mayHaveState: true, hasOtherState: false),
+            Describe(erasure, mayHaveState: false, hasOtherState: false),
+            LostCommit,
+        ];
+        return texts.OfType<string>().Any(text => tables.Store.TryGet(OwedKeys.Dead(IdOf(ReasonOf(key, text)).Span, key.Span), out _));
+    }
+
+    public static UnsettledPage ReadPage(EntityTables tables, ReadUnsettled query)
+    {
+        var page = new UnsettledPage();
+        StoreCursor row = tables.Store.Scan(Tombstones.KeyOf(query.From.Span), Tombstones.KeyOf(query.End.Span));
+        for (int rows = 0; HasAny(tables) && row.MoveNext(); rows++)
+        {
+            ByteString key = ByteString.CopyFrom(EntityKeys.EntityOf(row.Key));
+            if (rows == RowsPerPage)
+            {
+                page.Next = key;
+                break;
+            }
+
+            Tombstone erasure = Tombstone.Parser.ParseFrom(row.Value);
+            if (HasNote(tables, key.Span, erasure) && !(query.OmitsPutBack && IsPutBack(tables, key.Span, erasure)))
+            {
+                page.Keys.Add(key);
+            }
+        }
+
+        return page;
+    }
 
     /// <inheritdoc cref="IErasingMachine.ReadUnfinishedErasures"/>
     public static IEnumerable<(string Key, string Reason)> Read(EntityTables tables)
@@ -46,19 +95,27 @@ internal static class UnfinishedErasures
         }
     }
 
-    private static IEnumerable<string> GapsOf(EntityTables tables, Tombstone erasure)
+    private static bool HasAny(EntityTables tables) => tables.Queues.Find(OwedQueues.Erasures)?.Dead > 0;
+
+    private static string ReasonOf(ByteString entity, string text) => $"{entity.ToStringUtf8()} {text}";
+
+    private static ByteString IdOf(string reason) => EffectIds.OfClock(ClockOfIds, reason);
+
+    /// <summary>Null if nothing is missing. Stored notes are found by these texts, so they cannot change.</summary>
+    private static string? Describe(Tombstone erasure, bool mayHaveState, bool hasOtherState) =>
+        string.Join("; ", GapsOf(erasure, mayHaveState, hasOtherState)) is [_, ..] gaps ? $"was erased again by a restore, but {gaps}." : null;
+
+    private static IEnumerable<string> GapsOf(Tombstone erasure, bool mayHaveState, bool hasOtherState)
     {
         if (erasure.Effects is not { } effects)
         {
             return ["the release that erased it did not record what else that caused"];
         }
 
-        ulong version = tables.Rows.ReadHead(erasure.Key.Span).Version;
-        bool mayHaveState = version != 0 || OwedListing.ReadPendingOf(tables, erasure.Key).Any();
         (bool Holds, string Text)[] gaps =
         [
             (effects.GoesOn && mayHaveState, "it lacks the state that it went on with"),
-            (version != 0 && version != effects.ErasedVersion, "it had another state at the restore point than at its erasure"),
+            (hasOtherState, "it had another state at the restore point than at its erasure"),
             (effects.Others.Count > 0, "other entities lack their part"),
             (effects.HasCalls, "its calls are not repeated"),
             (effects.HasEvents, "its events are not recorded"),
@@ -69,10 +126,10 @@ internal static class UnfinishedErasures
 
     private static void Add(EntityTables tables, Tombstone erasure, ByteString about, string text, LogTime now)
     {
-        string reason = $"{erasure.Key.ToStringUtf8()} {text}";
+        string reason = ReasonOf(erasure.Key, text);
         var item = new OwedItem
         {
-            Id = EffectIds.OfClock(ClockOfIds, reason),
+            Id = IdOf(reason),
             Queue = OwedQueues.Erasures,
             Call = new EntityCall { Key = about, Message = new Message { Name = Request } },
             Since = erasure.Time,

@@ -19,6 +19,12 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 
     public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
 
+    /// <summary>Whether the shard still derives ids as release 0.5.0 does.</summary>
+    public bool HasLegacyKeys { get; init; }
+
+    /// <summary>When the scheduler began, or the paused queues last changed.</summary>
+    public LogTime ServingSince { get; set; }
+
     /// <summary>How many deliveries of a queue may run without a slot.</summary>
     public int MaxSlow { get; init; } = 1024;
 

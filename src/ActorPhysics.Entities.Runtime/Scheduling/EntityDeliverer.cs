@@ -30,6 +30,12 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             return await TellMachineAsync(attempt).ConfigureAwait(false);
         }
 
+        // A dead letter in doubt comes back as inherited, and only by 'requeue --force'.
+        if (!item.IsInherited && JobMessages.IsHold(item.Call.Message) && types.Find(attempt.Owner)?.State == typeof(JobState))
+        {
+            return GiveUpInDoubt(item, JobMessages.ReasonOfHold(item.Call.Message));
+        }
+
         EntityCall call = item.Call.Origin is not null ? item.Call : new EntityCall
         {
             Key = item.Call.Key,
@@ -101,9 +107,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             case ReplyKind.TooOld when attempt.IsFirst:
                 return SentAt(AttemptResult.Postponed(), reply.Time);
             case ReplyKind.TooOld:
-                AttemptResult dead = AttemptResult.Dead(DeadLetters.Describe(item, InDoubt));
-                dead.Settlement.IsInDoubt = true;
-                return dead;
+                return GiveUpInDoubt(item, InDoubt);
             default:
                 // The receiver had no receipt when this attempt began, by whichever clock.
                 ulong began = attempt.BeganAt.MillisecondsSince(new LogTime(2 * ClockSkew.MaxMs));
@@ -112,6 +116,13 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 failed.Settlement.Reason = DeadLetters.Describe(item, reply.Reason);
                 return SentAt(failed, began);
         }
+    }
+
+    private static AttemptResult GiveUpInDoubt(OwedItem item, string reason)
+    {
+        AttemptResult dead = AttemptResult.Dead(DeadLetters.Describe(item, reason));
+        dead.Settlement.IsInDoubt = true;
+        return dead;
     }
 
     /// <summary>A step or a schedule that this build lacks is never given up, since a rollback may last for days.</summary>

@@ -38,12 +38,17 @@ internal static class Shortcuts
 
         if (item.Call.Origin is not { } firing)
         {
-            return null;
+            return RestoredWork.MustWait(view, attempt) ? AttemptResult.Postponed() : null;
         }
 
-        if (TimerRows.FindAwaited(view.Tables, attempt.Owner, firing) is null)
+        if (TimerRows.FindAwaited(view.Tables, attempt.Owner, firing) is not { } timer)
         {
             return AttemptResult.Done();
+        }
+
+        if (RestoredWork.MustWait(view, attempt, timer))
+        {
+            return AttemptResult.Postponed() with { RetryAfter = RestoredWork.Pause };
         }
 
         return firing.Timer == HandlerContext.Expiry && !item.IsUnordered ? expiries.HoldBack(view.Tables, attempt) : null;

@@ -4,11 +4,6 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Jobs;
 
-/// <param name="After">The last id that the job has examined; null once it has examined all.</param>
-/// <param name="Pause">What the rate allots to the batch that began at <paramref name="BeganAt"/>.</param>
-/// <param name="Start">The <see cref="StoredCause"/> of all its messages. Null in a job of release 0.5.0, where each batch is a cause.</param>
-internal sealed record ContinueJob<TMessage>(StartJob<TMessage> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause, string? Start = null);
-
 /// <summary>
 /// An entity that sends a message to every entity that a query selects, once each and at a set rate. Register it with <c>AddEntity</c>, and send it
 /// a <see cref="StartJob{TMessage}"/>. See docs/entities-jobs.md.
@@ -24,6 +19,8 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
     private const int BytesPerBatch = 512 * 1024;
     private const string PauseTimer = "pause";
 
+    private EntityClient Client => Context.Entities ?? throw new InvalidOperationException("A job reads other entities, so it needs a node.");
+
     public Task HandleAsync(StartJob<TMessage> start)
     {
         ArgumentNullException.ThrowIfNull(start);
@@ -38,8 +35,13 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         }
 
         State.StartedAt = Now;
-        WorkSource source = Context.Source;
-        string? cause = source.TakesCauses ? StoredCause.Write(source.Id ?? StoredCause.Create(Context), Context.Type.KeyOf(Id)) : null;
+        string? cause = Context.Source.TakesCauses ? CreateStart() : null;
+        if (Context.Source.RepeatsLegacy || (cause is null && Context.Source.MayRepeat))
+        {
+            Context.Send(GetType(), Id, new HeldJob<TMessage>(start, After: "", cause));
+            return Task.CompletedTask;
+        }
+
         return SendBatchAsync(start, after: "", cause);
     }
 
@@ -73,6 +75,10 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         {
             End(JobStatus.Done);
         }
+        else if (next.Start is null && Context.Source.MayRepeat)
+        {
+            Context.Send(GetType(), Id, new HeldJob<TMessage>(next.Job, next.After, Start: null));
+        }
         else if (rest > TimeSpan.Zero)
         {
             SetTimer(PauseTimer, rest, next with { Pause = TimeSpan.Zero });
@@ -83,10 +89,44 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         }
     }
 
+    private protected Task HandleAsync(HeldJob<TMessage> held) =>
+        Exists && State.Status == JobStatus.Running ? SendBatchAsync(held.Job, held.After, held.Start ?? CreateStart()) : Task.CompletedTask;
+
+    private protected async Task HandleAsync(PassedOver<TMessage> passed)
+    {
+        IdWalk<TState> walk = Receivers(Client, passed.Message).WalkById();
+        if (!Exists || !await walk.Gate.AllowsAsync(walk.Type.KeyOf(passed.Id), CancellationToken.None).ConfigureAwait(true))
+        {
+            return;
+        }
+
+        if (await new UnsettledEntities(Client.Caller, walk.Type).AwaitsPutBackAsync(passed.Id).ConfigureAwait(true))
+        {
+            throw new RefusedException($"The job has passed over {walk.Type.Name}/{passed.Id}, which a restore has erased. "
+                + "Put that back and requeue this, and it gets the message if the query selects it.");
+        }
+
+        if (await walk.SelectsAsync(passed.Id).ConfigureAwait(true))
+        {
+            SendTo(walk.Type, passed.Id, passed.Message, CauseOf(passed.Start));
+        }
+    }
+
+    private string CreateStart() => StoredCause.Write(Context.Source.Id ?? StoredCause.Create(Context), Context.Type.KeyOf(Id));
+
+    /// <summary>After a restore a receiver may fall into another batch, so its message derives from the start.</summary>
+    private ByteString CauseOf(string? start) => start is null ? ByteString.Empty : StoredCause.Read(start, Context.Type.KeyOf(Id));
+
+    private void SendTo(EntityType type, string id, TMessage message, ByteString cause)
+    {
+        Context.Send(type.Class, id, message);
+        Context.Outcome.Sends[^1].Cause = cause;
+        State.Sent++;
+    }
+
     private async Task SendBatchAsync(StartJob<TMessage> job, string after, string? start)
     {
-        EntityClient entities = Context.Entities ?? throw new InvalidOperationException("A job reads other entities, so it needs a node.");
-        IdWalk<TState> walk = Receivers(entities, job.Message).WalkById();
+        IdWalk<TState> walk = Receivers(Client, job.Message).WalkById();
         int bytes = Context.Encode(walk.Type, job.Message).CalculateSize();
         if (bytes > MaxMessageBytes)
         {
@@ -101,20 +141,25 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
                 "A read filter hides entities from this job, which has no request values. Query entities.WithoutReadFilters() in Receivers.");
         }
 
-        if (start is null && Context is { Source.Origin.HeadStartMs: > 0, Logger: { } logger } && batch.Ids.Count > 0)
+        HashSet<string> selected = [.. batch.Ids];
+        if (Context.Source.MayRepeat)
         {
-            JobLog.KeysMayDiffer(logger, Context.Type.Name, Id, batch.Ids.Count, batch.Ids[0], batch.Ids[^1]);
+            batch = await new UnsettledEntities(Client.Caller, walk.Type).AddToAsync(batch, after, limit).ConfigureAwait(true);
         }
 
-        // After a restore a receiver may fall into another batch, so its message derives from the start.
-        ByteString cause = start is null ? ByteString.Empty : StoredCause.Read(start, Context.Type.KeyOf(Id));
+        ByteString cause = CauseOf(start);
         foreach (string id in batch.Ids)
         {
-            Context.Send(walk.Type.Class, id, job.Message);
-            Context.Outcome.Sends[^1].Cause = cause;
+            if (selected.Contains(id))
+            {
+                SendTo(walk.Type, id, job.Message, cause);
+            }
+            else
+            {
+                Context.Send(GetType(), Id, new PassedOver<TMessage>(job.Message, id, start!));
+            }
         }
 
-        State.Sent += batch.Ids.Count;
         State.Examined += batch.Examined;
 
         // An entity's messages take their turns in order. So this one comes when the batch has left, and no backlog grows behind slow receivers.

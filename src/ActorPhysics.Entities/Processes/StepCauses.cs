@@ -44,7 +44,7 @@ internal sealed class StepCauses
 
     private bool HasMoved => State.StepCount != _stepCount;
 
-    private bool IsLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
+    private bool IsLegacy => _stored?.IsLegacy ?? (_waits.Length > 0 || _context.Source.RepeatsLegacy);
 
     /// <summary>Call before the stored wait's step runs, or is put off.</summary>
     public void OnEnded(StoredWait wait)
@@ -131,6 +131,10 @@ internal sealed class StepCauses
         if (_handled is not null && !IsLegacy)
         {
             SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause!)}"));
+        }
+        else if (_context.Source.RepeatsLegacy)
+        {
+            LegacyKeys.Report(_context.Logger, _entity, "the process first began after an upgrade, or something else ended this wait");
         }
     }
 

@@ -59,6 +59,8 @@ internal sealed class IdWalk<TState>(EntityStates<TState> states, QueryPart? ind
         return new IdBatch(ids, examined, last);
     }
 
+    public async Task<bool> SelectsAsync(string id) => await states.GetAsync(id).ConfigureAwait(false) is { } state && Matches(state);
+
     private bool Matches(TState state) =>
         (indexed?.Yields(state) ?? filter.Alternatives.Any(all => all.All(each => each.HoldsIn(state)))) && scan?.Filter(state) != false;
 

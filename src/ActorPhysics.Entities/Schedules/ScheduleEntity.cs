@@ -84,6 +84,11 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
 
         // Whichever timer sends it, and however late, the message has the id of its scheduled time.
         Context.Outcome.Sends[^1].Firing = new CalendarFiring { Timer = NextTimer, Due = (ulong)State.DoneThrough.ToUnixTimeMilliseconds() };
+        if (Context.Source.RepeatsLegacy)
+        {
+            LegacyKeys.Report(Context.Logger, Context.Type.KeyOf(Id), $"that release caught up on {State.DoneThrough:u}, or had changed the times");
+        }
+
         ContinueIfOwing();
     }
 

@@ -9,8 +9,14 @@ namespace ActorPhysics.Entities.Types;
 /// <param name="MachineVersion">Of the entity's shard.</param>
 /// <param name="Origin">Null in a transaction.</param>
 /// <param name="Firing">The id of the firing, if the origin is a timer.</param>
-internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = null, ByteString? Firing = null)
+internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = null, ByteString? Firing = null, ulong HeadStartOfFiring = 0)
 {
+    /// <summary>Whether the work may have been done before a restore or put-back.</summary>
+    public bool MayRepeat => HeadStartMs > 0;
+
+    /// <inheritdoc cref="HeadStart.IsLegacy"/>
+    public bool RepeatsLegacy => HeadStart.IsLegacy(HeadStartMs);
+
     /// <summary>Whether work can name a cause of its own. A new shard takes its first calls at version 1, a moment before that is raised.</summary>
     public bool TakesCauses => MachineVersion is 1 or >= EntityRequests.KeptStateVersion;
 
@@ -21,4 +27,6 @@ internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = 
         { Caller: 0 } => EffectIds.OfReceipt(Origin.Receipt),
         _ => null,
     };
+
+    private ulong HeadStartMs => Origin is { TimerToken: not 0 } ? HeadStartOfFiring : Origin?.HeadStartMs ?? 0;
 }

@@ -126,6 +126,7 @@ internal static class EntityRequests
             Operation.DetailsBefore => hasKey && request.DetailsBefore >= 0,
             Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
             Operation.Report => request is { Key.IsEmpty: true, Report.Now: < MaxTime } && IsKey(request.Report.Prefix.Span),
+            Operation.Unsettled => request.Key.IsEmpty && request.Unsettled.From.Span.SequenceCompareTo(request.Unsettled.End.Span) < 0,
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
             Operation.Feed => request.Key.IsEmpty
                 && (request.Feed!.OperationCase == StreamRequest.OperationOneofCase.ReadClock

@@ -129,6 +129,39 @@ public sealed class RepeatedKeysTests
     }
 
     [Fact]
+    public async Task A_process_that_the_earlier_version_began_after_the_backup_keeps_its_keys()
+    {
+        var earlier = new TestShard(EntityRequests.ProcessVersion);
+        Send(earlier, new Open(HasDelay: true), new Sign(), new Confirm());
+        TestShard restored = earlier.Restore(incarnation: 8);
+        restored.Raise(EntityRequests.LongCallsVersion);
+
+        await RunAsync(earlier, 0);
+        await RunAsync(restored, 0);
+
+        Assert.Equal(Assert.Single(ChargesOf(earlier)), Assert.Single(ChargesOf(restored)));
+    }
+
+    [Theory]
+    [InlineData(HourMs, true)]
+    [InlineData(3 * HourMs, false)]
+    public void Only_work_that_was_due_before_the_restore_counts_as_that_of_the_earlier_version(ulong delayMs, bool isRepeated)
+    {
+        var shard = new TestShard(EntityRequests.ProcessVersion);
+        Send(shard, new Note());
+        shard = shard.Restore(incarnation: 8);
+        shard.Wait(2 * HourMs);
+        shard.Raise(EntityRequests.LongCallsVersion);
+        shard.Handle(Assert.Single(shard.Plan()), TestShard.Setting(TestShard.Timer("later", shard.Now + delayMs)));
+        shard.Wait(delayMs);
+
+        shard.Handle(Assert.Single(shard.Plan()), TestShard.Sending(TestShard.Message("loan/b")));
+
+        ulong headStart = Assert.Single(shard.Plan()).HeadStartMs;
+        Assert.Equal((isRepeated, isRepeated), (headStart > 0, HeadStart.IsLegacy(headStart)));
+    }
+
+    [Fact]
     public async Task Calls_with_subjects_keep_their_keys_in_another_set_and_order()
     {
         var twin = new TestShard(EntityRequests.KeptStateVersion);

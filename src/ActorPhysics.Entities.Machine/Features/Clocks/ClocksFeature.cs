@@ -26,6 +26,7 @@ internal sealed class ClocksFeature : Feature
         own.RewoundAt = Math.Max(own.RewoundAt, arriving.RewoundAt);
         own.RestoredClock = Math.Max(own.RestoredClock, arriving.RestoredClock);
         own.RestoredAt = Math.Max(own.RestoredAt, arriving.RestoredAt);
+        HeadStart.InheritUpgrade(own, arriving);
         own.RepairFrom = arriving.RepairFrom.IsEmpty ? own.RepairFrom : ClockRepair.Start;
         ClockReturn.Inherit(own, arriving);
     }

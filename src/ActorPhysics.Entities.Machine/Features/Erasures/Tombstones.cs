@@ -11,6 +11,8 @@ internal static class Tombstones
     /// <summary>How many other entities a tombstone names. It decides replicated state, so it cannot change.</summary>
     public const int MaxOthers = 100;
 
+    public static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Tombstones, .. entity];
+
     public static Tombstone? Find(EntityTables tables, ReadOnlySpan<byte> entity) =>
         tables.Catalog.LastErasure == 0 ? null : tables.Find(KeyOf(entity), Tombstone.Parser);
 
@@ -83,6 +85,4 @@ internal static class Tombstones
         effects.Others.Add(others.Take(MaxOthers));
         return effects;
     }
-
-    private static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Tombstones, .. entity];
 }

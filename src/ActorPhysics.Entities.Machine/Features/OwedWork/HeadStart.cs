@@ -10,6 +10,26 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class HeadStart
 {
+    // Added to the head start of work that was first due before the shard's KeysUpgrade, so that all which follows from that work inherits the fact.
+    // A delay is subtracted as from any head start, and leaves the mark or a little less when nothing remains.
+    private const ulong LegacyMark = 1UL << 60;
+
+    /// <summary>Whether the work may first have been done with the ids of release 0.5.0.</summary>
+    public static bool IsLegacy(ulong headStart) => headStart > LegacyMark;
+
+    public static void NoteUpgrade(EntityTables tables, LogTime now) =>
+        tables.ChangeCatalog().KeysUpgrade = new KeysUpgrade { Time = now.UnixMilliseconds, RestoredClock = tables.Catalog.RestoredClock };
+
+    public static void InheritUpgrade(Catalog own, Catalog arriving)
+    {
+        if (arriving.KeysUpgrade is { } other)
+        {
+            own.KeysUpgrade ??= new KeysUpgrade();
+            own.KeysUpgrade.Time = Math.Max(own.KeysUpgrade.Time, other.Time);
+            own.KeysUpgrade.RestoredClock = Math.Max(own.KeysUpgrade.RestoredClock, other.RestoredClock);
+        }
+    }
+
     public static void NoteRestore(EntityTables tables)
     {
         tables.ChangeCatalog().RestoredClock = tables.Clock;
@@ -18,15 +38,35 @@ internal static class HeadStart
 
     public static bool AwaitsTime(EntityTables tables) => tables.Catalog is { RestoredClock: not 0, RestoredAt: 0 };
 
-    public static ulong Of(EntityTables tables, OwedItem item, LogTime now) =>
-        Math.Max(item.HeadStartMs, item.Number <= tables.Catalog.RestoredClock ? Math.Max(1, Since(tables, item.Since, now)) : 0);
+    public static ulong Of(EntityTables tables, OwedItem item, LogTime now)
+    {
+        ulong restored = item.Number <= tables.Catalog.RestoredClock ? Math.Max(1, Since(tables, item.Since, now)) : 0;
+        return Join(tables.Catalog.KeysUpgrade, item.HeadStartMs, restored, item.Number, item.Since);
+    }
 
-    public static ulong Of(EntityTables tables, TimerRow timer, LogTime now) =>
-        Math.Max(timer.HeadStartMs, timer.Token <= tables.Catalog.RestoredClock ? Since(tables, timer.Due, now) : 0);
+    public static ulong Of(EntityTables tables, TimerRow timer, LogTime now)
+    {
+        ulong restored = timer.Token <= tables.Catalog.RestoredClock ? Since(tables, timer.Due, now) : 0;
+        return Join(tables.Catalog.KeysUpgrade, timer.HeadStartMs, restored, timer.Token, timer.Due);
+    }
 
     /// <summary>What is left for a timer that is set now, by work with this head start.</summary>
     public static ulong After(ulong headStart, TimerRow timer, LogTime now) =>
         headStart - Math.Min(headStart, new LogTime(timer.Due).MillisecondsSince(now));
+
+    /// <param name="inherited">From the work's cause, or from a put-back.</param>
+    /// <param name="restored">From the shard's last restore.</param>
+    private static ulong Join(KeysUpgrade? upgrade, ulong inherited, ulong restored, ulong clock, ulong due)
+    {
+        if (upgrade is null || IsLegacy(inherited))
+        {
+            return Math.Max(inherited, restored);
+        }
+
+        inherited = inherited > LegacyMark / 2 ? 0 : inherited;
+        bool isLegacy = due <= upgrade.Time && (inherited > 0 || (restored > 0 && clock <= upgrade.RestoredClock));
+        return Math.Max(inherited, restored) + (isLegacy ? LegacyMark : 0);
+    }
 
     /// <summary>The former cluster had ended by the restore, by a clock that may differ.</summary>
     private static ulong Since(EntityTables tables, ulong time, LogTime now)

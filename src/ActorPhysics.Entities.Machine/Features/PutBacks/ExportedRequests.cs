@@ -47,7 +47,7 @@ internal static class ExportedRequests
 
     public static void PutBack(in EntityWrite write, IList<AwaitedWork> awaited)
     {
-        HashSet<ByteString> coming = awaited.Count == 0 ? [] : ReadComingAnswers(write.Tables, write.Key);
+        HashSet<ByteString> coming = awaited.Count == 0 ? [] : ReadComingAnswers(write.Tables, write.Key, write.Context.MachineVersion);
         foreach (AwaitedWork work in awaited)
         {
             OwedItem item = ItemOf(write, work);
@@ -91,19 +91,24 @@ internal static class ExportedRequests
         return item;
     }
 
-    private static HashSet<ByteString> ReadComingAnswers(EntityTables tables, ByteString entity) =>
-        [.. OwedListing.ReadPendingOf(tables, entity).Take(MaxExamined).Where(item => IsAwaited(tables, entity, item)).Select(AnswerIdOf)];
+    /// <summary>The work of an entity that a restore has erased has waited for this put-back, and counts again.</summary>
+    private static HashSet<ByteString> ReadComingAnswers(EntityTables tables, ByteString entity, int machineVersion)
+    {
+        bool isRevived = machineVersion >= EntityRequests.LongCallsVersion && Tombstones.Find(tables, entity.Span) is { IsRepeated: true };
+        IEnumerable<OwedItem> pending = OwedListing.ReadPendingOf(tables, entity).Take(MaxExamined);
+        return [.. pending.Where(item => IsAwaited(tables, entity, item, isRevived)).Select(AnswerIdOf)];
+    }
 
     private static ByteString AnswerIdOf(OwedItem item) => item.Call.AnswerToken == 0 ? item.Id : EffectIds.OfAnswer(item.Id);
 
     /// <summary>A message that has been handled stays in its lane until its settlement.</summary>
-    private static bool IsAwaited(EntityTables tables, ByteString entity, OwedItem item)
+    private static bool IsAwaited(EntityTables tables, ByteString entity, OwedItem item, bool isRevived = false)
     {
         bool comesBack = item.Call.AnswerToken != 0
             ? !item.IsAnswered
             : item.Queue == OwedQueues.Messages && item.Call.Key == entity
                 && Receipts.Find(tables, entity.Span, EffectIds.ReceiptOf(item).Span) is not { Reply.Kind: ReplyKind.Done };
-        return comesBack && ErasedWork.MarkOf(tables, entity.Span, item) == 0;
+        return comesBack && ErasedWork.MarkOf(tables, entity.Span, item) <= (isRevived ? ErasedWork.Answered : 0);
     }
 
     private static AwaitedWork ToExported(ByteString entity, OwedItem item)

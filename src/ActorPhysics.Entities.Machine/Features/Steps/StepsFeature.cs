@@ -65,6 +65,7 @@ internal sealed class StepsFeature : Feature
         if (!isNoted && ends.Answers.Count < MaxAnswers)
         {
             ulong time = Math.Min(context.Time.UnixMilliseconds, request.Deadline == 0 ? ulong.MaxValue : request.Deadline);
+            time = RepeatedWaits.TimeOfAnswer(tables, context, entity, request, time);
             ends.Answers.Add(new StepAnswer { Tag = request.Call.Message.StepTag, Time = time });
             tables.Put(KeyOf(entity), ends);
         }

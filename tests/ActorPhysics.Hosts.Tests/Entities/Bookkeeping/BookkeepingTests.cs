@@ -17,8 +17,7 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 /// <item>An entity that the export tells the operator to check is not put back, and only processes are put back without their timers.</item>
 /// <item>A backup file knows no later erasure, and an archive none of another cluster, so the clients repeat those after a restore.
 /// A cluster is given up only once its archive has all erasures.</item>
-/// <item>Coins may be missing, and an erased name may be back, while the health or a dead letter names the customer.
-/// The operator then settles that by the manual, after which nothing may be missing or back.</item>
+/// <item>The books are judged after the operator has settled by the manual what the dead letters name, and nothing else.</item>
 /// <item>A periodic timer skips the periods of an outage, so a count of its firings names no piece of work. The service chains its timers.</item>
 /// </list>
 /// To add a kind of work, register its entity in <see cref="Builds"/>, order it in <see cref="Clients"/>, say in <see cref="Inspector"/> when it is

@@ -57,11 +57,18 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
     }
 
     /// <summary>Follows a restore, and repeats the erasures that its backup cannot know, as the manual asks.</summary>
-    public async Task GoBackAsync(Backup backup, Promises promises)
+    /// <param name="charged">By the backup's cluster. The bills among them must be booked even if the restore erases their customers.</param>
+    public async Task GoBackAsync(Backup backup, Promises promises, string[] charged)
     {
         string[] erasedSince = [.. promises.Customers.Intersect(Erased, StringComparer.Ordinal)];
-        Promises = promises with { Customers = promises.Customers.RemoveRange(erasedSince, StringComparer.Ordinal) };
-        foreach (string customer in erasedSince.Where(customer => backup.Time is null || !_erasures.Contains((customer, backup.Cluster))))
+        string[] known = [.. erasedSince.Where(customer => backup.Time is not null && _erasures.Contains((customer, backup.Cluster)))];
+        IEnumerable<string> bills = promises.Bills.Where(bill => known.Contains(bill.Customer)).Select(bill => $"{bill.Run}/{bill.Customer}");
+        Promises = promises with
+        {
+            Customers = promises.Customers.RemoveRange(erasedSince, StringComparer.Ordinal),
+            Charges = promises.Charges.AddRange(bills.Intersect(charged, StringComparer.Ordinal)),
+        };
+        foreach (string customer in erasedSince.Except(known, StringComparer.Ordinal))
         {
             await ForgetAsync(customer);
         }

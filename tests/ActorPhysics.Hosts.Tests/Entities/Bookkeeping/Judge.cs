@@ -26,9 +26,6 @@ internal sealed record Evidence
 
     /// <summary>The states and events that can be read.</summary>
     public IReadOnlyList<(string Place, string Text)> FoundTexts { get; init; } = [];
-
-    /// <summary>The customers that the cluster tells its operator to look after.</summary>
-    public IReadOnlyList<string> Reported { get; init; } = [];
 }
 
 /// <summary>Decides whether the books are right. It uses no code of the product.</summary>
@@ -62,8 +59,8 @@ internal static class Judge
     private static IEnumerable<string> CheckCoins(Evidence evidence) =>
     [
         .. from coin in evidence.ExpectedCoins
-           where !Has(evidence.FoundCoins, coin) && !IsReported(evidence, coin.Holder) && !IsReported(evidence, coin.Giver)
-           select $"{coin.Holder} has lost {coin.Name}, unreported",
+           where !Has(evidence.FoundCoins, coin)
+           select $"{coin.Holder} has lost {coin.Name}",
         .. from coin in evidence.FoundCoins
            where !Has(evidence.ExpectedCoins, coin)
            select $"{coin.Holder} should not have {coin.Name}",
@@ -73,14 +70,11 @@ internal static class Judge
 
     private static IEnumerable<string> CheckErasures(Evidence evidence) =>
         from erased in evidence.ErasedTexts
-        where !IsReported(evidence, erased.Customer)
         from found in evidence.FoundTexts
         where found.Text.Contains(erased.Text, StringComparison.Ordinal)
-        select $"{found.Place} has erased text of {erased.Customer}, unreported";
+        select $"{found.Place} has erased text of {erased.Customer}";
 
     private static bool Has(IEnumerable<Coin> coins, Coin coin) => coins.Any(each => each.Name == coin.Name && each.Holder == coin.Holder);
-
-    private static bool IsReported(Evidence evidence, string? customer) => evidence.Reported.Contains(customer, StringComparer.Ordinal);
 
     private static IEnumerable<string> Repeated(IEnumerable<string> names) =>
         names.CountBy(name => name, StringComparer.Ordinal).Where(each => each.Value > 1).Select(each => each.Key);

@@ -36,31 +36,17 @@ public sealed class JudgeTests
     }
 
     [Fact]
-    public void Money_may_be_missing_only_if_its_holder_or_giver_is_reported()
+    public void Money_must_not_be_missing_doubled_misplaced_or_from_a_later_time()
     {
-        Accepts(Right with { FoundCoins = [], Reported = ["anna"] });
-        Accepts(Right with { FoundCoins = [], Reported = ["ben"] });
-        Rejects(Right with { FoundCoins = [], Reported = ["carl"] }, "anna has lost penny, unreported");
+        Rejects(Right with { FoundCoins = [] }, "anna has lost penny");
+        Rejects(Right with { FoundCoins = [new("penny", "anna"), new("penny", "anna")] }, "penny exists more than once");
+        Rejects(Right with { ExpectedCoins = [] }, "anna should not have penny");
+        Assert.Contains("ben should not have penny", Judge.FindViolations(Right with { FoundCoins = [new("penny", "ben")] }));
     }
 
     [Fact]
-    public void No_report_excuses_money_that_is_doubled_misplaced_or_from_a_later_time()
-    {
-        Evidence reported = Right with { Reported = ["anna", "ben"] };
-
-        Rejects(reported with { FoundCoins = [new("penny", "anna"), new("penny", "anna")] }, "penny exists more than once");
-        Rejects(reported with { FoundCoins = [new("penny", "ben")] }, "ben should not have penny");
-        Rejects(reported with { ExpectedCoins = [] }, "anna should not have penny");
-    }
-
-    [Fact]
-    public void Erased_text_may_return_only_if_its_customer_is_reported()
-    {
-        Evidence returned = Right with { FoundTexts = [("a letter", "Dear Anna Adams")] };
-
-        Accepts(returned with { Reported = ["anna"] });
-        Rejects(returned with { Reported = ["ben"] }, "a letter has erased text of anna, unreported");
-    }
+    public void Erased_text_must_not_return() =>
+        Rejects(Right with { FoundTexts = [("a letter", "Dear Anna Adams")] }, "a letter has erased text of anna");
 
     private static void Accepts(Evidence evidence) => Assert.Empty(Judge.FindViolations(evidence));
 

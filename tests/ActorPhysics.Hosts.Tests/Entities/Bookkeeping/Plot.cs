@@ -66,7 +66,7 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         (Backup backup, Promises promises) = _backups[^1];
         log($"restore {backup}");
         await site.RestoreAsync(backup);
-        await _clients.GoBackAsync(backup, promises);
+        await _clients.GoBackAsync(backup, promises, provider.ChargesFrom(backup.Cluster));
     }
 
     private async Task PutBackAsync()
@@ -107,20 +107,14 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
     {
         log("audit");
         await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(true));
-        await _inspector.UntilAtRestAsync();
+        log(await _inspector.ReadReportsAsync());
+        await new Settlement(site, _clients, _inspector).RunAsync();
         await JudgeAsync();
-        if (await new Settlement(site, _clients, _inspector).RunAsync())
-        {
-            log("settled");
-            await JudgeAsync();
-        }
-
         await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(false));
     }
 
     private async Task JudgeAsync()
     {
-        string reports = await _inspector.ReadReportsAsync();
         var evidence = new Evidence
         {
             Attempts = provider.Attempts,
@@ -130,9 +124,8 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
             FoundCoins = await _inspector.ReadCoinsAsync(),
             ErasedTexts = [.. _clients.Erased.Select(customer => (customer, Clients.NameOf(customer)))],
             FoundTexts = await _inspector.ReadTextsAsync(_clients.Erased),
-            Reported = [.. _clients.Erased.Concat(Promises.Customers).Where(each => reports.Contains($"customer/{each}", StringComparison.Ordinal))],
         };
-        log($"{evidence.Attempts.Count} attempts under {evidence.Attempts.Distinct().Count()} keys\n{reports}");
+        log($"{evidence.Attempts.Count} attempts under {evidence.Attempts.Distinct().Count()} keys");
         string[] violations = [.. Judge.FindViolations(evidence).Except(_violations, StringComparer.Ordinal)];
         Array.ForEach(violations, violation => log($"VIOLATION: {violation}"));
         _violations.AddRange(violations);

@@ -7,24 +7,23 @@ internal sealed class Settlement(Site site, Clients clients, Inspector inspector
 {
     private const string Erasures = "$erasures";
 
-    /// <summary>Returns false if there was nothing to settle. The service is at rest before and after.</summary>
-    public async Task<bool> RunAsync()
+    /// <summary>The service is at rest afterwards.</summary>
+    public async Task RunAsync()
     {
-        DeadLetter[] letters = await ReadDeadLettersAsync();
-        if (letters is [])
-        {
-            return false;
-        }
-
-        string[] unfinished = [.. clients.Erased.Where(id => letters.Any(letter => letter.Queue == Erasures && letter.Owner == $"'customer/{id}'"))];
+        DeadLetter[] notes = Array.FindAll(await ReadDeadLettersAsync(), letter => letter.Queue == Erasures);
+        string[] unfinished = [.. clients.Erased.Where(id => notes.Any(note => note.Owner == $"'customer/{id}'"))];
         foreach (string customer in unfinished)
         {
-            await site.BringBackErasedAsync("customer", customer);
+            if (!await site.BringBackErasedAsync("customer", customer))
+            {
+                await site.OutboxAsync("drop", "--destination", Erasures, "--reason", $"customer/{customer} was");
+            }
         }
 
-        foreach (DeadLetter letter in letters)
+        await inspector.UntilAtRestAsync();
+        foreach (DeadLetter letter in (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures))
         {
-            await site.Cluster.SucceedsAsync("outbox", letter.Queue == Erasures ? "drop" : "requeue", letter.Id);
+            await site.Cluster.SucceedsAsync("outbox", "requeue", letter.Id);
         }
 
         await inspector.UntilAtRestAsync();
@@ -33,15 +32,15 @@ internal sealed class Settlement(Site site, Clients clients, Inspector inspector
             await site.Entities.Get<Customer>(customer).AskAsync(new Forget(InOneCommit: true));
         }
 
+        await site.OutboxAsync("drop", "--destination", Erasures);
         await inspector.UntilAtRestAsync();
         Assert.Empty(await ReadDeadLettersAsync());
-        return true;
     }
 
     /// <summary>Leaves out the notices of the schedule, whose times change with each build.</summary>
     private async Task<DeadLetter[]> ReadDeadLettersAsync() =>
     [
-        .. from letter in JsonNode.Parse(await site.OutboxAsync("--dead", "--json"))!["effects"]!.AsArray()
+        .. from letter in JsonNode.Parse(await site.OutboxAsync("--dead", "--most", "1000", "--json"))!["effects"]!.AsArray()
            where !$"{letter["reason"]}".Contains("The times went from", StringComparison.Ordinal)
            select new DeadLetter($"{letter["id"]}", $"{letter["queue"]}", $"{letter["owner"]}", $"{letter["reason"]}"),
     ];

@@ -95,24 +95,26 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
         return export;
     }
 
-    public async Task<CliResult> ImportAsync(IEnumerable<string> lines)
+    public async Task<CliResult> ImportAsync(IEnumerable<string> lines, params string[] options)
     {
         string file = NewPath();
         await File.WriteAllLinesAsync(file, lines);
-        return await Cluster.RunAsync("entities", "import", file, "--force");
+        return await Cluster.RunAsync(["entities", "import", file, "--force", .. options]);
     }
 
-    /// <summary>Gives an entity that the last restore has erased again the state that it had in the backup, if it had one.</summary>
-    public async Task BringBackErasedAsync(string type, string id)
+    /// <summary>Puts back an entity that the last restore has erased again. Returns false if the backup does not have it.</summary>
+    public async Task<bool> BringBackErasedAsync(string type, string id)
     {
-        CliResult past = await Cluster.RunAsync(["entities", "get", type, id, "--with-erased", .. _source!.ToOptions()]);
+        CliResult past = await Cluster.RunAsync(["entities", "get", type, id, "--with-erased", "--json", .. _source!.ToOptions()]);
         if (past.ExitCode != 0)
         {
             Assert.Contains($"there was no {type}/{id}", past.Errors, StringComparison.Ordinal);
-            return;
+            return false;
         }
 
-        await Cluster.SucceedsAsync("entities", "put", type, id, past.Output, "--with-erased");
+        CliResult import = await ImportAsync([past.Output.Trim()], "--with-erased");
+        Assert.True(import.ExitCode == 0, import.ToString());
+        return true;
     }
 
     public async ValueTask DisposeAsync()

@@ -3,11 +3,7 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Entities.Types;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Machines;
-using Google.Protobuf;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Processes;
@@ -96,30 +92,6 @@ public sealed class RepeatedWorkTests
             }));
             Assert.Equal(expected, (await entities.States<BillState>("bill").ListAsync()).Items.Values.Select(bill => bill.Discounts));
             await cluster.SucceedsAsync("entities", "delete", "rebate", "run", "--force");
-        }
-    }
-
-    [Fact]
-    public async Task A_job_with_the_keys_of_its_batches_names_its_receivers_after_a_restore()
-    {
-        await using HostCluster cluster = await StartAsync(Host.Standalone);
-        EntityClient entities = cluster.EntitiesOf(1);
-        await Task.WhenAll("bcd".Select(id => entities.Get<Bill>($"{id}").AskAsync(new NewCard("card"))));
-        EntityType job = entities.Types.Require(typeof(Rebate));
-        HandlerServices services = await cluster.OnCoreAsync(1, core => ((EntityRuntime)core.Entities!).Services);
-        var start = new StartJob<Discount>(new Discount(1));
-
-        await RunAsync("first", EntityRequests.ProcessVersion, headStartMs: 0);
-        await RunAsync("current", EntityRequests.KeptStateVersion, headStartMs: 1);
-        await RunAsync("restored", EntityRequests.ProcessVersion, headStartMs: 1);
-
-        string logged = Assert.Single(cluster.Transcript, line => line.Contains("receivers from 'b' to 'd'", StringComparison.Ordinal));
-        Assert.Contains("rebate/restored", logged, StringComparison.Ordinal);
-
-        async Task RunAsync(string id, int version, ulong headStartMs)
-        {
-            var source = new WorkSource(version, new() { Caller = 1, HeadStartMs = headStartMs });
-            await job.RunAsync(id, new StoredState(ByteString.Empty), job.HandlerOf(start).Encode(start), services with { Source = source });
         }
     }
 

@@ -1,0 +1,63 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Clocks;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// After a restore or put-back, a step's delay may be overdue although its answer came in time. The delay then waits while that answer is fetched
+/// anew. See docs/design/processes.md.
+/// </summary>
+internal static class RepeatedWaits
+{
+    private const ulong LongestChanceMs = 3_600_000;
+    private const int MaxExamined = 256;
+
+    /// <summary>An answer that is fetched anew counts as earlier than a delay that has yet to end the wait.</summary>
+    public static ulong TimeOfAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request, ulong time)
+    {
+        bool isFetchedAnew = context.MachineVersion >= EntityRequests.LongCallsVersion && !StepsFeature.IsAnswer(request)
+            && time != request.Deadline && HeadStart.Of(tables, request, context.Time) > 0;
+        return isFetchedAnew && TimerRows.Find(tables, entity, StepsFeature.DelayTimer) is { Due: > 0 } delay && !HadFired(tables, entity, delay)
+            ? Math.Min(time, delay.Due - 1)
+            : time;
+    }
+
+    /// <summary>Whether a step's delay that has fired must wait. It decides no state.</summary>
+    /// <param name="servingSince">When the leader began, or the paused queues last changed.</param>
+    public static bool HoldsBack(
+        EntityTables tables, ReadOnlySpan<byte> entity, TimerRow delay, LogTime servingSince, LogTime now, Func<string, bool> isPaused)
+    {
+        if (tables.Catalog is { RestoredClock: 0, HasPutBacks: false } || HadFired(tables, entity, delay))
+        {
+            return false;
+        }
+
+        // A timer that was put back has no time of its setting.
+        bool isPutBack = delay.SetAt == 0;
+        ulong setAt = isPutBack ? delay.Token >> StreamRequests.ClockCounterBits : delay.SetAt;
+        ulong waitedMs = now.MillisecondsSince(LogTime.Max(servingSince, new LogTime(setAt)));
+        return OwedListing.ReadPendingOf(tables, ByteString.CopyFrom(entity)).Take(MaxExamined).Any(each => IsRepeated(each) && HasChance(each));
+
+        bool IsRepeated(OwedItem request) =>
+            request is { Call: { AnswerToken: not 0, Message.StepTag: not 0 }, IsAnswered: false }
+            && request.Since + ClockSkew.MaxMs >= delay.SetAt
+            && HeadStart.Of(tables, request, now) > 0;
+
+        // A backlog of repeated requests may take longer than a short delay, so the first attempt is awaited.
+        bool HasChance(OwedItem request)
+        {
+            ulong lengthMs = new LogTime(delay.Due).MillisecondsSince(new LogTime(request.Since));
+            bool isInterrupted = isPutBack || request.Since < servingSince.UnixMilliseconds;
+            return isPaused(request.Queue) || (isInterrupted && waitedMs < LongestChanceMs && (waitedMs < lengthMs || request.Attempts == 0));
+        }
+    }
+
+    /// <summary>Such a delay had won before the backup. The restored clock is no measure of that time, since repeated erasures raise it.</summary>
+    private static bool HadFired(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow delay) =>
+        delay.HeadStartMs == 0 && tables.Lanes.Find(OwedKeys.TimerLane(entity))?.Head is { } firing
+        && firing.Call.Origin?.TimerToken == delay.Token && firing.Number <= tables.Catalog.RestoredClock;
+}

@@ -1,0 +1,102 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>A step waits for an answer or a minute, and is restored or put back a day later.</summary>
+public sealed class RepeatedWaitTests
+{
+    private const string Invoice = "invoice/a";
+    private const ulong MinuteMs = 60_000;
+    private const ulong DayMs = 86_400_000;
+
+    private static readonly ByteString Key = ByteString.CopyFromUtf8(Invoice);
+
+    private TestShard _shard = new(EntityRequests.LongCallsVersion);
+
+    public RepeatedWaitTests()
+    {
+        Send request = Call("cards");
+        request.Message.StepTag = 1;
+        var delay = new TimerRow(Timer(StepsFeature.DelayTimer, Start + MinuteMs)) { SetAt = Start };
+        _shard.Commit(Invoice, new Outcome { Sends = { request }, Timers = { delay } });
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_answer_that_is_fetched_anew_comes_before_the_overdue_delay_also_after_a_hold(bool isPutBack)
+    {
+        GoBack(isPutBack);
+        _shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
+        Assert.Empty(_shard.Plan());
+        _shard.Wait(DayMs);
+        _shard.Paused = PausedQueues.None;
+
+        Answer(Assert.Single(_shard.Plan()));
+
+        Assert.True(IsAnswerFirst());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_delay_ends_the_wait_once_it_has_passed_a_second_time(bool isPutBack)
+    {
+        GoBack(isPutBack);
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Failed("down") with { RetryAfter = TimeSpan.FromDays(1) });
+        _shard.Plan();
+
+        _shard.Wait(MinuteMs / 2);
+        Assert.DoesNotContain(_shard.Plan(), attempt => attempt.Item.Queue == OwedQueues.Timers);
+        _shard.Wait(MinuteMs / 2);
+        Assert.Contains(_shard.Plan(), attempt => attempt.Item.Queue == OwedQueues.Timers);
+    }
+
+    [Fact]
+    public void A_delay_that_had_won_before_the_backup_wins_again()
+    {
+        _shard.Wait(MinuteMs);
+        GoBack(isPutBack: false);
+
+        List<Attempt> attempts = _shard.Plan();
+        Answer(attempts.Single(attempt => attempt.Item.Queue == "cards"));
+
+        Assert.Equal((2, false), (attempts.Count, IsAnswerFirst()));
+    }
+
+    private bool IsAnswerFirst()
+    {
+        WaitEnds ends = StepsFeature.Read(_shard.Machine.Tables, Key);
+        return Assert.Single(ends.Answers).Time < ends.DelayDue;
+    }
+
+    private List<Attempt> Answer(Attempt call)
+    {
+        _shard.End(call, new AttemptResult(new Settlement { Answer = new ServiceAnswer { Body = ByteString.Empty } }, DeliveryOutcome.Delivered));
+        return _shard.Plan();
+    }
+
+    private void GoBack(bool isPutBack)
+    {
+        if (!isPutBack)
+        {
+            _shard = _shard.Restore(incarnation: 8);
+            _shard.Wait(DayMs);
+            return;
+        }
+
+        var line = new PutBack { ReplacesTimers = true, Timers = { ExportedTimers.Read(_shard.Machine.Tables, Key) } };
+        Assert.True(ExportedRequests.TryReadAll(_shard.Machine.Tables, Key, line));
+        _shard.Handle(Assert.Single(Answer(Assert.Single(_shard.Plan()))), Setting(new TimerRow { Name = StepsFeature.DelayTimer }));
+        _shard.Plan();
+        _shard.Wait(DayMs);
+        _shard.Commit(Invoice, new Outcome { PutBack = line });
+        _shard.Wait(0);
+    }
+}

@@ -1,0 +1,243 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Entities;
+using ActorPhysics.Entities.Jobs;
+using ActorPhysics.Testing;
+using ActorPhysics.Wire.Machines;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Processes;
+
+/// <summary>What a restore cannot repeat as it was waits for an operator, who can finish it.</summary>
+[Trait(TestLevel.Name, TestLevel.Full)]
+public sealed class RestoredWorkTests : IDisposable
+{
+    private const string Settings = "effects { max-backoff = 500 ms, max-attempts = 100000 }\ngroup-defaults.members = [1]";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("restored-");
+    private readonly ConcurrentQueue<(string Payer, string Key)> _charges = [];
+
+    private string Backup => PathOf("night.backup");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Theory]
+    [BothHosts]
+    public async Task Jobs_with_the_keys_of_the_earlier_release_go_on_only_by_a_forced_requeue(Host host)
+    {
+        await using (HostCluster former = await StartAsync<StalledLevy>(host, isEarlier: true))
+        {
+            await OpenAsync(former, "abc");
+            await former.SucceedsAsync("outbox", "pause", "--timers");
+            await former.EntitiesOf(1).Get("levy", "running").AskAsync(new StartJob<Due>(new Due(), PerSecond: 2));
+            await former.EntitiesOf(1).Get("levy", "planned").AskAsync(new StartLater());
+            await former.SucceedsAsync("backup", Backup);
+        }
+
+        await using HostCluster cluster = await StartAsync<Levy>(host, restore: await UnpackAsync());
+        await UntilListedAsync(cluster, "levy", "Its receivers after 'b'", "All its receivers");
+        Assert.Contains("dead letter", (await cluster.RunAsync("health")).Output);
+        Assert.Contains("2 stay dead", (await cluster.RunAsync("outbox", "requeue", "--all")).Output);
+        await UntilPaidAsync(cluster, 1, 1, 0);
+
+        await cluster.SucceedsAsync("outbox", "requeue", "--key-prefix", "levy/", "--force");
+
+        await UntilPaidAsync(cluster, 2, 2, 2);
+    }
+
+    [Theory]
+    [InlineData(Host.Standalone, false)]
+    [InlineData(Host.Akka, true)]
+    public async Task Entities_that_a_restore_has_erased_get_all_that_was_owed_to_them(Host host, bool isHeld)
+    {
+        // The backup has a call of a, a message of b to itself, and a job that has yet to come to c, d and e.
+        await using (HostCluster former = await StartAsync<StalledLevy>(host))
+        {
+            EntityClient entities = former.EntitiesOf(1);
+            await OpenAsync(former, "abcde");
+            await entities.Get<Payer>("e").AskAsync(new SetActive(false));
+            await former.SucceedsAsync("outbox", "pause", "cards");
+            await former.SucceedsAsync("entities", "pause", "payer", "b");
+            await entities.Get<Payer>("b").AskAsync(new PayByMessage());
+            await entities.Get<Payer>("a").AskAsync(new Due());
+            await entities.Get("levy", "run").AskAsync(new StartJob<Due>(new Due(), PerSecond: 2));
+            await former.SucceedsAsync("backup", Backup);
+            await Task.WhenAll("abcde".Select(id => entities.Get<Payer>($"{id}").AskAsync(new Leave(ByMessage: false))));
+            await former.SucceedsAsync("backup", PathOf("later.backup"));
+        }
+
+        CliResult restore = await UnpackAsync(["--erasures-from", PathOf("later.backup"), .. isHeld ? ["--hold"] : Array.Empty<string>()]);
+        Assert.Contains("to settle: payer/c", restore.Output);
+        await using HostCluster cluster = await StartAsync<Levy>(host, restore: restore);
+        Assert.Contains("can only be dropped", (await cluster.RunAsync("outbox", "requeue", "--all")).Errors);
+        if (!isHeld)
+        {
+            await cluster.SucceedsAsync("outbox", "resume", "--all");
+            await UntilListedAsync(cluster, "levy", "over payer/c", "over payer/d", "over payer/e");
+            await UntilListedAsync(cluster, "payer", "payer/a Answer<Debit>: A restore has erased");
+        }
+
+        await File.WriteAllTextAsync(PathOf("lines"), (await cluster.RunAsync("entities", "export", "payer", "--backup", Backup)).Output);
+        CliResult import = await cluster.RunAsync("entities", "import", PathOf("lines"), "--with-erased", "--force");
+        await cluster.SucceedsAsync("outbox", isHeld ? "resume" : "requeue", "--all");
+
+        Assert.Contains("check payer/b", import.Errors);
+        await UntilPaidAsync(cluster, 2, 2, 1, 1, 0);
+        Assert.Equal(5, _charges.Distinct().Count());
+        Assert.All((await cluster.EntitiesOf(1).ReadFailuresAsync("payer")).Items, each => Assert.Contains("was erased again", each.Reason));
+    }
+
+    [Fact]
+    public async Task Two_erasures_in_a_shard_of_the_earlier_version_keep_the_balance_or_list_a_failure()
+    {
+        await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone, isEarlier: true);
+        EntityClient entities = cluster.EntitiesOf(1);
+        EntityRef[] payers = [.. Enumerable.Range(0, 20).Select(number => entities.Get<Payer>($"{number}"))];
+        var leave = new Leave(ByMessage: true);
+        await Task.WhenAll(payers.Select(payer => payer.AskAsync(new AddPaid(5))));
+
+        await Task.WhenAll(payers.SelectMany(payer => (Task[])[payer.AskAsync(leave), payer.AskAsync(leave)]));
+        await UntilPaidAsync(cluster, [.. payers.Select(_ => 5)]);
+
+        await entities.TransactAsync(async transaction =>
+        {
+            await transaction.Get<Payer>("0").AskAsync(leave);
+            await transaction.Get<Payer>("0").AskAsync(leave);
+        });
+        await UntilListedAsync(cluster, "payer", "payer/0 AddPaid");
+    }
+
+    private static Task OpenAsync(HostCluster cluster, string ids) =>
+        Task.WhenAll(ids.Select(id => cluster.EntitiesOf(1).Get<Payer>($"{id}").AskAsync(new SetActive(true))));
+
+    private static Task UntilListedAsync(HostCluster cluster, string type, params string[] texts)
+    {
+        string listed = "";
+        return Eventually.HoldsAsync(HasAllAsync, () => listed);
+
+        async Task<bool> HasAllAsync()
+        {
+            FailureList failures = await cluster.EntitiesOf(1).ReadFailuresAsync(type);
+            listed = string.Join('\n', failures.Items.Select(each => $"{type}/{each.Id} {each.Request}: {each.Reason}"));
+            return texts.All(text => listed.Contains(text, StringComparison.Ordinal));
+        }
+    }
+
+    private static Task UntilPaidAsync(HostCluster cluster, params int[] expected)
+    {
+        int[] paid = [];
+        return Eventually.HoldsAsync(IsPaidAsync, () => string.Join(' ', paid));
+
+        async Task<bool> IsPaidAsync()
+        {
+            bool isAtRest = (long)JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["pending"]! == 0;
+            paid = [.. (await cluster.EntitiesOf(1).States<PayerState>().ListAsync()).Items.Values.Select(payer => payer.Paid)];
+            return isAtRest && paid.SequenceEqual(expected);
+        }
+    }
+
+    private string PathOf(string name) => Path.Combine(_folder.FullName, name);
+
+    private Task<CliResult> UnpackAsync(params string[] options) => CommandLine.RunAsync(["restore", Backup, "--data", PathOf("data"), .. options]);
+
+    /// <param name="isEarlier">Whether the shards stay at the version that they have beside release 0.5.0.</param>
+    private async Task<HostCluster> StartAsync<TLevy>(Host host, bool isEarlier = false, CliResult? restore = null)
+        where TLevy : Levy
+    {
+        Assert.True(restore is null or { ExitCode: 0 }, $"{restore}");
+        string settings = restore is null ? "" : await File.ReadAllTextAsync(PathOf("data/restore.conf"));
+        HostCluster cluster = await new HostCluster(host, nodes: 1, Settings)
+        {
+            Machines = (_, machines) => Register(machines),
+            Overrides = _ => settings,
+            Effects = (_, effects) => effects.AddService<Debit, string>("cards", (debit, key, _) =>
+            {
+                _charges.Enqueue((debit.Payer, key));
+                return Task.FromResult("receipt");
+            }),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        return cluster;
+
+        void Register(StateMachineRegistry machines)
+        {
+            machines.AddEntity<Payer>("payer").AddEntity<TLevy>("levy");
+            if (isEarlier && machines.TryGet(EntityRequests.Name, out StateMachineDefinition? current))
+            {
+                machines.Add(StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.ProcessVersion, current.CreateOnStore!));
+            }
+        }
+    }
+
+    internal sealed record SetActive(bool IsActive);
+
+    internal sealed record Due;
+
+    internal sealed record Debit(string Payer) : IRequest<string>;
+
+    internal sealed record PayByMessage;
+
+    internal sealed record AddPaid(int Count);
+
+    internal sealed record Leave(bool ByMessage);
+
+    internal sealed record StartLater;
+
+    internal sealed class PayerState
+    {
+        [Indexed] public bool IsActive { get; set; }
+
+        public int Paid { get; set; }
+    }
+
+    internal sealed class Payer : Entity<PayerState>
+    {
+        public void Handle(SetActive set) => State.IsActive = set.IsActive;
+
+        public void Handle(Due _)
+        {
+            if (Exists)
+            {
+                Call("cards", new Debit(Id));
+            }
+        }
+
+        public void Handle(Answer<Debit, string> _) => State.Paid++;
+
+        public void Handle(PayByMessage _) => Send<Payer>(Id, new AddPaid(1));
+
+        public void Handle(AddPaid add) => State.Paid += add.Count;
+
+        public void Handle(Leave leave)
+        {
+            if (leave.ByMessage)
+            {
+                this.Erase();
+                Send<Payer>(Id, new AddPaid(State.Paid));
+            }
+            else
+            {
+                this.EraseAndKeep(new PayerState { Paid = State.Paid });
+            }
+        }
+    }
+
+    internal class Levy : BulkJob<PayerState, Due>
+    {
+        public void Handle(StartLater _) => SetTimer("start", TimeSpan.Zero, new Due());
+
+        public void Handle(Due due) => Send<Levy>($"{Id}-run", new StartJob<Due>(due));
+
+        protected override EntityQuery<PayerState> Receivers(EntityClient entities, Due message) =>
+            entities.States<PayerState>().Where(payer => payer.IsActive);
+    }
+
+    /// <summary>It gets no further than its first batch, however late the backup is taken.</summary>
+    internal sealed class StalledLevy : Levy
+    {
+        protected override EntityQuery<PayerState> Receivers(EntityClient entities, Due message) =>
+            State.Sent == 0 ? base.Receivers(entities, message) : throw new InvalidOperationException("The job is stalled.");
+    }
+}
