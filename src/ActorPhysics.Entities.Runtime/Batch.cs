@@ -161,7 +161,8 @@ internal sealed class Batch(
             }
 
             var source = new WorkSource(machineVersion, call.Origin, Marks.Firing, Marks.HeadStartOfFiring);
-            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = WaitEnds };
+            WaitEnds? ends = Marks.EndsFor(call.Call, WaitEnds);
+            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
             StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =
                 await known.RunAsync(known.IdOf(owner.Key), seen, call.Call.Message, services, now: now).ConfigureAwait(false);

@@ -16,6 +16,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     /// <summary>The <see cref="HeadStart"/> of that firing.</summary>
     public ulong HeadStartOfFiring { get; init; }
 
+    /// <inheritdoc cref="RepeatedWaits.HeadStartOfDelay"/>
+    public ulong? HeadStartOfDelay { get; init; }
+
     /// <inheritdoc cref="UnfinishedErasures.IsPutBack"/>
     public bool IsPutBack { get; init; }
 
@@ -33,10 +36,27 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
             return marks;
         }
 
+        if (batch.Exists(static each => each.Origin.HeadStartMs > 0))
+        {
+            marks = marks with { HeadStartOfDelay = RepeatedWaits.HeadStartOfDelay(tables, entity, now) };
+        }
+
         ulong token = batch[0].Call.Repair?.PutBack is null ? 0 : PutBacksFeature.TokenOf(tables, entity);
         Tombstone? erasure = Tombstones.Find(tables, entity);
         bool isPutBack = UnfinishedErasures.IsPutBack(tables, entity, erasure);
         bool isUnsettled = !isPutBack && UnfinishedErasures.HasNote(tables, entity, erasure);
         return marks with { AreRead = true, Erasure = erasure, PutBackToken = token, IsPutBack = isPutBack, IsUnsettled = isUnsettled };
+    }
+
+    /// <summary>A repeated message that first came before the step's delay does not see that as overdue. A noted answer has its own time.</summary>
+    public WaitEnds? EndsFor(EntityCall call, WaitEnds? ends)
+    {
+        if (ends is not null && call.Origin?.HeadStartMs > HeadStartOfDelay && ends.Answers.All(each => each.Tag != call.Message.StepTag))
+        {
+            ends = ends.Clone();
+            ends.ClearDelayDue();
+        }
+
+        return ends;
     }
 }

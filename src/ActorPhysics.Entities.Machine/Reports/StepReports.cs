@@ -82,7 +82,7 @@ internal static class StepReports
             : 0;
 
     /// <summary>Empty unless the member is a string.</summary>
-    private static string TextOf(ReadOnlySpan<byte> state, ReadOnlySpan<byte> member)
+    public static string TextOf(ReadOnlySpan<byte> state, ReadOnlySpan<byte> member)
     {
         try
         {

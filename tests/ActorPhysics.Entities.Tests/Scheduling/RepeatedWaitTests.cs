@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
@@ -24,7 +25,7 @@ public sealed class RepeatedWaitTests
         Send request = Call("cards");
         request.Message.StepTag = 1;
         var delay = new TimerRow(Timer(StepsFeature.DelayTimer, Start + MinuteMs)) { SetAt = Start };
-        _shard.Commit(Invoice, new Outcome { Sends = { request }, Timers = { delay } });
+        Commit(new Outcome { Sends = { request }, Timers = { delay } });
     }
 
     [Theory]
@@ -70,6 +71,44 @@ public sealed class RepeatedWaitTests
         Assert.Equal((2, false), (attempts.Count, IsAnswerFirst()));
     }
 
+    [Theory]
+    [InlineData("answer 2 then Joined", true)]
+    [InlineData("when IsPaid then Paid", true)]
+    [InlineData("answer cause then $keys", false)]
+    public void A_delay_waits_for_a_message_too_but_not_if_it_is_the_only_wait(string wait, bool isPostponed)
+    {
+        _shard.Handle(Assert.Single(Answer(Assert.Single(_shard.Plan()))));
+        _shard.Plan();
+        Commit(new Outcome(), wait);
+
+        GoBack(isPutBack: false);
+
+        Assert.Equal(isPostponed, _shard.Plan() is []);
+    }
+
+    [Theory]
+    [InlineData(MinuteMs - 1, false)]
+    [InlineData(MinuteMs + 1, true)]
+    public void A_repeated_message_finds_the_delay_overdue_only_if_it_did_the_first_time(ulong sentAfterMs, bool isOverdue)
+    {
+        _shard.Commit("bank/a", Setting(Timer("pay", Start + sentAfterMs)));
+        GoBack(isPutBack: false);
+        _shard.Handle(_shard.Plan().Single(attempt => OwnerOf(attempt) == "bank/a"), Sending(Message(Invoice)));
+        Attempt message = Assert.Single(_shard.Plan());
+        var marks = new EntityMarks { HeadStartOfDelay = RepeatedWaits.HeadStartOfDelay(_shard.Machine.Tables, Key.Span, _shard.State.Time) };
+
+        var call = new EntityCall(message.Item.Call) { Origin = _shard.OriginOf(message) };
+
+        Assert.Equal(isOverdue, marks.EndsFor(call, StepsFeature.Read(_shard.Machine.Tables, Key))!.HasDelayDue);
+    }
+
+    private void Commit(Outcome outcome, string wait = "answer 1 then Paid")
+    {
+        EntityRequest request = _shard.RequestOf(Invoice, outcome);
+        outcome.State = ByteString.CopyFromUtf8($$"""{"_stepWaits":"{{wait}}, {{StoredWait.After(TimeSpan.FromMinutes(1), "Cancel")}}"}""");
+        _shard.Apply(request);
+    }
+
     private bool IsAnswerFirst()
     {
         WaitEnds ends = StepsFeature.Read(_shard.Machine.Tables, Key);
@@ -96,7 +135,7 @@ public sealed class RepeatedWaitTests
         _shard.Handle(Assert.Single(Answer(Assert.Single(_shard.Plan()))), Setting(new TimerRow { Name = StepsFeature.DelayTimer }));
         _shard.Plan();
         _shard.Wait(DayMs);
-        _shard.Commit(Invoice, new Outcome { PutBack = line });
+        Commit(new Outcome { PutBack = line });
         _shard.Wait(0);
     }
 }

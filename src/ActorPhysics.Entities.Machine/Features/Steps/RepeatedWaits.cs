@@ -1,3 +1,4 @@
+using System.Globalization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Clocks;
@@ -8,12 +9,15 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
-/// After a restore or put-back, a step's delay may be overdue although its answer came in time. The delay then waits while that answer is fetched
-/// anew. See docs/design/processes.md.
+/// After a restore or put-back, a step's delay may be overdue although another wait had ended in time. The delay then waits while that comes
+/// about again. See docs/design/processes.md.
 /// </summary>
 internal static class RepeatedWaits
 {
     private const ulong LongestChanceMs = 3_600_000;
+
+    // Most conditions wait for a client, whose request nothing repeats.
+    private const ulong ChanceOfConditionMs = 60_000;
     private const int MaxExamined = 256;
 
     /// <summary>An answer that is fetched anew counts as earlier than a delay that has yet to end the wait.</summary>
@@ -25,6 +29,12 @@ internal static class RepeatedWaits
             ? Math.Min(time, delay.Due - 1)
             : time;
     }
+
+    /// <summary>A repeated message whose head start is greater was first sent before the delay fell due. Null if none can overtake it.</summary>
+    public static ulong? HeadStartOfDelay(EntityTables tables, ReadOnlySpan<byte> entity, LogTime now) =>
+        TimerRows.Find(tables, entity, StepsFeature.DelayTimer) is { } delay && !HadFired(tables, entity, delay)
+            ? HeadStart.Of(tables, delay, now)
+            : null;
 
     /// <summary>Whether a step's delay that has fired must wait. It decides no state.</summary>
     /// <param name="servingSince">When the leader began, or the paused queues last changed.</param>
@@ -40,20 +50,45 @@ internal static class RepeatedWaits
         bool isPutBack = delay.SetAt == 0;
         ulong setAt = isPutBack ? delay.Token >> StreamRequests.ClockCounterBits : delay.SetAt;
         ulong waitedMs = now.MillisecondsSince(LogTime.Max(servingSince, new LogTime(setAt)));
-        return OwedListing.ReadPendingOf(tables, ByteString.CopyFrom(entity)).Take(MaxExamined).Any(each => IsRepeated(each) && HasChance(each));
+        bool isInterrupted = (isPutBack || setAt < servingSince.UnixMilliseconds) && waitedMs < LongestChanceMs;
+        OwedItem[] requests = [.. OwedListing.ReadPendingOf(tables, ByteString.CopyFrom(entity)).Take(MaxExamined).Where(IsRepeated)];
+
+        // A backlog of repeated requests may take longer than a short delay, so the first attempt is awaited.
+        if (Array.Exists(requests, request => isPaused(request.Queue) || (isInterrupted && request.Attempts == 0)))
+        {
+            return true;
+        }
+
+        return isInterrupted && (requests is not [] || HeadStart.Of(tables, delay, now) > 0) && waitedMs < ChanceMsOf(tables.RowOf(entity).State);
 
         bool IsRepeated(OwedItem request) =>
             request is { Call: { AnswerToken: not 0, Message.StepTag: not 0 }, IsAnswered: false }
             && request.Since + ClockSkew.MaxMs >= delay.SetAt
             && HeadStart.Of(tables, request, now) > 0;
+    }
 
-        // A backlog of repeated requests may take longer than a short delay, so the first attempt is awaited.
-        bool HasChance(OwedItem request)
+    /// <summary>The delay's length, within the bound of the process's other waits; 0 if it has none.</summary>
+    private static ulong ChanceMsOf(ByteString state)
+    {
+        ulong lengthMs = 0;
+        ulong longestMs = 0;
+        foreach (string wait in StepReports.TextOf(state.Span, "_stepWaits"u8).Split(", "))
         {
-            ulong lengthMs = new LogTime(delay.Due).MillisecondsSince(new LogTime(request.Since));
-            bool isInterrupted = isPutBack || request.Since < servingSince.UnixMilliseconds;
-            return isPaused(request.Queue) || (isInterrupted && waitedMs < LongestChanceMs && (waitedMs < lengthMs || request.Attempts == 0));
+            switch (wait.Split(' '))
+            {
+                case ["after", var text, ..] when TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan length):
+                    lengthMs = (ulong)Math.Max(0, length.TotalMilliseconds);
+                    break;
+                case ["answer", _, _, not ['$', ..]]:
+                    longestMs = LongestChanceMs;
+                    break;
+                case ["when", ..]:
+                    longestMs = Math.Max(longestMs, ChanceOfConditionMs);
+                    break;
+            }
         }
+
+        return Math.Min(lengthMs, longestMs);
     }
 
     /// <summary>Such a delay had won before the backup. The restored clock is no measure of that time, since repeated erasures raise it.</summary>

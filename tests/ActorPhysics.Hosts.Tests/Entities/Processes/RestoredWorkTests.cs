@@ -4,6 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Jobs;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
@@ -90,6 +91,28 @@ public sealed class RestoredWorkTests : IDisposable
     }
 
     [Fact]
+    public async Task A_process_that_is_put_back_after_its_delay_gets_the_answer_that_had_won()
+    {
+        await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone);
+        EntityStates<BillState> claims = cluster.EntitiesOf(1).States<BillState>();
+        await cluster.SucceedsAsync("outbox", "pause", "cards");
+        await cluster.EntitiesOf(1).Get<Claim>("a").AskAsync(new Due());
+        await cluster.SucceedsAsync("backup", Backup);
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
+        await claims.WaitUntilAsync("a", claim => claim.HasEnded).WaitAsync(CommandLine.Patience);
+
+        // Without its timers, the line gets a delay that counts from this time.
+        JsonObject line = JsonNode.Parse(await cluster.SucceedsAsync("entities", "export", "claim", "--backup", Backup))!.AsObject();
+        line["state"]!["stepSince"] = "2020-01-01T00:00:00+00:00";
+        Assert.True(line.Remove("timers") && line.Remove("delay"));
+        await File.WriteAllTextAsync(PathOf("line"), line.ToJsonString());
+        await cluster.SucceedsAsync("entities", "import", PathOf("line"), "--force");
+
+        await claims.WaitUntilAsync("a", claim => claim.HasEnded).WaitAsync(CommandLine.Patience);
+        Assert.Equal("Paid", (await claims.GetAsync("a"))!.Step);
+    }
+
+    [Fact]
     public async Task Two_erasures_in_a_shard_of_the_earlier_version_keep_the_balance_or_list_a_failure()
     {
         await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone, isEarlier: true);
@@ -163,7 +186,7 @@ public sealed class RestoredWorkTests : IDisposable
 
         void Register(StateMachineRegistry machines)
         {
-            machines.AddEntity<Payer>("payer").AddEntity<TLevy>("levy");
+            machines.AddEntity<Payer>("payer").AddEntity<TLevy>("levy").AddEntity<Claim>("claim");
             if (isEarlier && machines.TryGet(EntityRequests.Name, out StateMachineDefinition? current))
             {
                 machines.Add(StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.ProcessVersion, current.CreateOnStore!));
@@ -222,6 +245,17 @@ public sealed class RestoredWorkTests : IDisposable
                 this.EraseAndKeep(new PayerState { Paid = State.Paid });
             }
         }
+    }
+
+    internal sealed class Claim : Process<BillState>
+    {
+        public void Handle(Due _) => MoveTo(Collect);
+
+        private Step Collect() => Call("cards", new Debit(Id), then: Paid).Or(After(TimeSpan.FromDays(1), then: Cancelled));
+
+        private Step Paid(Answer<Debit, string> _) => End();
+
+        private Step Cancelled() => End();
     }
 
     internal class Levy : BulkJob<PayerState, Due>
