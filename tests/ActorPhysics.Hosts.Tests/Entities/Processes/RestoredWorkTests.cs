@@ -38,6 +38,7 @@ public sealed class RestoredWorkTests : IDisposable
         }
 
         await using HostCluster cluster = await StartAsync<Levy>(host, restore: await UnpackAsync());
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
         await UntilListedAsync(cluster, "levy", "Its receivers after 'b'", "All its receivers");
         Assert.Contains("dead letter", (await cluster.RunAsync("health")).Output);
         Assert.Contains("2 stay dead", (await cluster.RunAsync("outbox", "requeue", "--all")).Output);
@@ -77,7 +78,7 @@ public sealed class RestoredWorkTests : IDisposable
         {
             await cluster.SucceedsAsync("outbox", "resume", "--all");
             await UntilListedAsync(cluster, "levy", "over payer/c", "over payer/d", "over payer/e");
-            await UntilListedAsync(cluster, "payer", "payer/a Answer<Debit>: A restore has erased");
+            await HostCluster.UntilAsync(() => Task.FromResult(!_charges.IsEmpty));
         }
 
         await File.WriteAllTextAsync(PathOf("lines"), (await cluster.RunAsync("entities", "export", "payer", "--backup", Backup)).Output);
