@@ -6,7 +6,8 @@ using Xunit.Abstractions;
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
 /// <summary>
-/// A service with timers, messages, processes, jobs, a schedule and erasures is restored, put back, resharded and deployed at random moments.
+/// A service with timers, messages, processes, children, logged and limited calls, jobs, a schedule and erasures is restored, put back, resharded
+/// and deployed at random moments.
 /// The provider never sees one charge under two keys or two charges under one, no money is lost, and no erased text returns unreported.
 /// </summary>
 /// <remarks>

@@ -38,7 +38,7 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
     private Func<Task>[] Requests =>
     [
         SignUpAsync, SignUpAsync, SignUpAsync, PayInAsync, PayInAsync, GiveCoinAsync, GiveCoinAsync, ForgetAsync, ForgetAsync,
-        SubscribeAsync, SubscribeAsync, IssueAsync, IssueAsync, IssueAsync, IssueAsync, StartRunAsync, StartRunAtNextTickAsync,
+        SubscribeAsync, SubscribeAsync, IssueAsync, IssueAsync, IssueAsync, IssueAsync, StartRunAsync, StartRunAtNextTickAsync, ReserveAsync, ReserveAsync,
     ];
 
     public static string NameOf(string customer) => $"the secret name of {customer}.";
@@ -117,10 +117,13 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
 
     private Task IssueAsync() => OrderChargesAsync("invoice", count => new Issue(count, NewDelay(), random.OneIn(2) ? NewDelay() / 2 : null));
 
-    private async Task OrderChargesAsync(string type, Func<int, object> requestFor)
+    private Task ReserveAsync() => OrderChargesAsync(
+        "booking", count => new Reserve(count, Calls: random.Next(count), NewDelay(), Tenant: $"tenant-{random.Next(2)}"), most: 6);
+
+    private async Task OrderChargesAsync(string type, Func<int, object> requestFor, int most = 3)
     {
         string id = NewId(type);
-        int count = random.Next(1, 4);
+        int count = random.Next(1, most + 1);
         await AskAsync(type, id, requestFor(count));
         Promises = Promises with { Charges = Promises.Charges.AddRange(Enumerable.Range(1, count).Select(number => $"{id}/{number}")) };
     }

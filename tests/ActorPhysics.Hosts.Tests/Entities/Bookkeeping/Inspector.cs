@@ -60,6 +60,8 @@ internal sealed class Inspector(Site site)
         .. await ReadRowsAsync<SubscriptionState>("subscription", subscription => subscription.RenewalsLeft > 0),
         .. await ReadRowsAsync<ApproverState>("approver", approver => approver.IsWaiting),
         .. await ReadRowsAsync<InvoiceState>("invoice", invoice => !invoice.HasEnded),
+        .. await ReadRowsAsync<BookingState>("booking", booking => !booking.HasEnded),
+        .. await ReadRowsAsync<PartState>("part", part => !part.HasEnded),
         .. await ReadRowsAsync<CustomerState>("customer", _ => false),
         .. await ReadRowsAsync<LetterState>("letter", _ => false),
         .. await ReadRowsAsync<LedgerState>("ledger", _ => false),

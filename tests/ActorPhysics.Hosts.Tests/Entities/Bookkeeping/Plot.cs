@@ -43,7 +43,7 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
     /// <summary>A pause makes the backup hold unfinished work, however slow the machine is.</summary>
     private async Task MaybePauseAsync()
     {
-        if (random.Pick<string?>(["--timers", "--all", Provider.Cards, null]) is { } queue)
+        if (random.Pick<string?>(["--timers", "--all", Provider.Cards, Provider.Transfers, null]) is { } queue)
         {
             log($"pause {queue}");
             await site.OutboxAsync("pause", queue);

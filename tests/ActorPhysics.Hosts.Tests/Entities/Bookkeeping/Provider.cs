@@ -14,6 +14,11 @@ internal sealed class Provider
 {
     public const string Cards = "cards";
 
+    /// <summary>Its calls take a while, so that backups, splits and kills meet logged attempts that run.</summary>
+    public const string Transfers = "transfers";
+
+    private static readonly TimeSpan TransferTime = TimeSpan.FromMilliseconds(100);
+
     private readonly ConcurrentDictionary<string, string> _chargeByKey = [];
     private readonly ConcurrentQueue<(int Cluster, Attempt Attempt)> _attempts = [];
 
@@ -23,9 +28,18 @@ internal sealed class Provider
 
     public void Serve(int cluster, EffectDeliverers effects) => effects
         .AddService<Announce>(Cards, (_, _, _) => Task.CompletedTask)
-        .AddService<Charge, string>(Cards, (charge, key, _) =>
+        .AddService<Charge, string>(Cards, (charge, key, _) => Task.FromResult(Take(cluster, charge, key)))
+        .AddService<Charge, string>(Transfers, async (charge, call) =>
         {
-            _attempts.Enqueue((cluster, new Attempt(key, charge.Name)));
-            return Task.FromResult(_chargeByKey.GetOrAdd(key, charge.Name));
-        });
+            string first = Take(cluster, charge, call.IdempotencyKey);
+            await Task.Delay(TransferTime, call.Cancellation);
+            return first;
+        })
+        .SetPolicy(Transfers, new DestinationPolicy { LogsAttempts = true, MaxRunningPerKey = 2 });
+
+    private string Take(int cluster, Charge charge, string key)
+    {
+        _attempts.Enqueue((cluster, new Attempt(key, charge.Name)));
+        return _chargeByKey.GetOrAdd(key, charge.Name);
+    }
 }

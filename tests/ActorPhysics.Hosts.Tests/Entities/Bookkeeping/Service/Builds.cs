@@ -30,6 +30,8 @@ internal static class Builds
         .AddEntity<Subscription<TBuild>>("subscription")
         .AddEntity<Invoice<TBuild>>("invoice")
         .AddEntity<Approver<TBuild>>("approver")
+        .AddEntity<Booking>("booking")
+        .AddEntity<Part>("part")
         .AddEntity<BillingRun>("run")
         .AddEntity<Office>("office")
         .AddSchedule<Office>(
