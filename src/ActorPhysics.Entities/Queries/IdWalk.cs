@@ -59,10 +59,13 @@ internal sealed class IdWalk<TState>(EntityStates<TState> states, QueryPart? ind
         return new IdBatch(ids, examined, last);
     }
 
-    public async Task<bool> SelectsAsync(string id) => await states.GetAsync(id).ConfigureAwait(false) is { } state && Matches(state);
+    /// <summary>No index has found this entity, so all conditions are checked.</summary>
+    public async Task<bool> SelectsAsync(string id) =>
+        await states.GetAsync(id).ConfigureAwait(false) is { } state && MeetsConditions(state) && scan?.Filter(state) != false;
 
-    private bool Matches(TState state) =>
-        (indexed?.Yields(state) ?? filter.Alternatives.Any(all => all.All(each => each.HoldsIn(state)))) && scan?.Filter(state) != false;
+    private bool Matches(TState state) => (indexed?.Yields(state) ?? MeetsConditions(state)) && scan?.Filter(state) != false;
+
+    private bool MeetsConditions(TState state) => filter.Alternatives.Any(all => all.All(each => each.HoldsIn(state)));
 
     private ByteString PlaceOf(string id) => id == "" ? ByteString.Empty : ByteString.CopyFromUtf8($"{Type.Name}/{id}");
 }
