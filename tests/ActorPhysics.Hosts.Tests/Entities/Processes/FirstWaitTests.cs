@@ -44,7 +44,10 @@ public sealed class FirstWaitTests
 
         EntityStates<BillState> Orders() => cluster.EntitiesOf(1).States<BillState>();
         Task AskAsync(object request) => cluster.EntitiesOf(1).Get("order", "a").AskAsync(request);
-        async Task<int> CountFailuresAsync() => (await cluster.EntitiesOf(1).ReadFailuresAsync("order")).Items.Count;
+
+        // The attempt that the kill has ended is listed too, before there is any answer.
+        async Task<int> CountFailuresAsync() => (await cluster.EntitiesOf(1).ReadFailuresAsync("order")).Items
+            .Count(each => each.Reason.Contains("This build has no", StringComparison.Ordinal));
 
         async Task DeployAsync(bool isNext)
         {
