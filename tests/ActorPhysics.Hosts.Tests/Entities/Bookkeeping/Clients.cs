@@ -38,7 +38,8 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
     private Func<Task>[] Requests =>
     [
         SignUpAsync, SignUpAsync, SignUpAsync, PayInAsync, PayInAsync, GiveCoinAsync, GiveCoinAsync, ForgetAsync, ForgetAsync,
-        SubscribeAsync, SubscribeAsync, IssueAsync, IssueAsync, IssueAsync, IssueAsync, StartRunAsync, StartRunAtNextTickAsync, ReserveAsync, ReserveAsync,
+        SubscribeAsync, SubscribeAsync, IssueAsync, IssueAsync, IssueAsync, IssueAsync, StartRunAsync, StartRunAtNextTickAsync,
+        ReserveAsync, ReserveAsync,
     ];
 
     public static string NameOf(string customer) => $"the secret name of {customer}.";
