@@ -47,6 +47,10 @@ internal sealed class SimulatedNetwork
 
     public bool IsCut(int from, int to) => _links[from, to].Cuts > 0;
 
+    /// <summary>Whether the link is cut or slow, or may lose messages.</summary>
+    public bool IsImpaired(int from, int to) =>
+        _links[from, to] is not { Cuts: 0, Extra.Ticks: 0, ExtraDropsPerMillion: 0 } || (!IsHealed && _weather.DropsPerMillion > 0);
+
     public void Send(int from, int to, LineMessage message, TimeSpan departsAfter)
     {
         Sent++;

@@ -94,6 +94,9 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
     public TimeProvider Time { get; }
     public bool IsAlive => Node.Process == this;
 
+    /// <summary>Whether an orderly stop has finished waiting for its calls.</summary>
+    public bool HasDrainedCalls { get; set; }
+
     long IResourceMeter.MaxHeapBytes => Plenty;
     long IResourceMeter.HeapBytes => 0;
 

@@ -17,6 +17,7 @@ public sealed class EntityRunTests
             "TwoActivations", "Crash", "Partition", "WallJump", "Split", "Merge", "Restored", "CallRefused", "CallInDoubt", "HandlerFailed", "KeyRepeated", "KeyReused", "Deletion",
             "TimerFired", "MessageHandled", "AnswerHandled", "TransactionCommitted", "WatchResumed", "Lookup", "ListAtOneMoment",
             "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
+            "AttemptBooked", "KeyAtLimit", "BatchAtLimit", "ChildrenJoined", "CallsJoined",
         };
 
         // Few runs last until a job starts. Seed 87 does, and has a condition that comes true just after an answer has arrived.

@@ -46,6 +46,24 @@ internal sealed class RollingDeployment(SpaceRun run, TimeSpan at, SeededRandom 
 
         NodeProcess process = _left.Peek().Process!;
         run.Trace?.Note($"-- the operator stops {process.Node.Node}");
+        Task? drain = run.Entities is { DrainsCalls: true } ? null : Task.CompletedTask;
+        if (drain is null)
+        {
+            process.Act(() => drain = process.Core.Entities!.DrainCallsAsync());
+        }
+
+        AwaitDrain(process, () => drain is { IsCompleted: true });
+    }
+
+    private void AwaitDrain(NodeProcess process, Func<bool> isDrained)
+    {
+        if (process.IsAlive && !isDrained())
+        {
+            run.After(Pause, () => AwaitDrain(process, isDrained));
+            return;
+        }
+
+        process.HasDrainedCalls = isDrained();
         process.Act(() => LeadershipHandover.Begin(process.Core));
         AwaitHandover(process, run.Events.Now + process.Core.Options.Node.ShutdownTimeout);
     }

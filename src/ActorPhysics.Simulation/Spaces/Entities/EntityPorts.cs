@@ -37,7 +37,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
         return ports with
         {
             Entities = host,
-            Effects = (this, [.. workload.Effects.Names]),
+            Effects = workload.CarrierOf(process) ?? (this, [.. workload.Effects.Names]),
             Store = ports.Store with { StepEnded = workload.Budget.Note },
         };
     }
@@ -71,7 +71,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
         try
         {
             result = workload.Effects.TryGet(delivery.Effect.Destination, out IEffectDeliverer? deliverer)
-                ? await deliverer.DeliverAsync(delivery, CancellationToken.None).ConfigureAwait(false)
+                ? await deliverer.DeliverAsync(delivery, delivery.Call?.Aborted ?? CancellationToken.None).ConfigureAwait(false)
                 : DeliveryResult.Failed("the destination is not registered");
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)

@@ -5,6 +5,7 @@ using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Simulation.Spaces.Entities.LongCalls;
 
 namespace ActorPhysics.Simulation.Spaces.Entities;
 
@@ -24,7 +25,8 @@ public static class EntitySwarm
 
     private static readonly ControlWish[] Wishes = [ControlWish.Split, ControlWish.Split, ControlWish.Merge, ControlWish.Merge, ControlWish.Transfer, ControlWish.Replace];
 
-    public static SpacePlan Draw(ulong seed) => Draw(seed, DrawWorkload);
+    public static SpacePlan Draw(ulong seed) =>
+        LongCallPlans.IsChosen(seed) ? LongCallPlans.Suit(Draw(seed, DrawWorkload)) : Draw(seed, DrawWorkload);
 
     /// <summary>Puts entities in the place of a plan's key-value space and its clients.</summary>
     internal static SpacePlan WithEntities(SpacePlan plan) => plan with
@@ -90,7 +92,8 @@ public static class EntitySwarm
     }
 
     private static EntityWorkload DrawWorkload(SpaceRun run, SeededRandom random) =>
-        SeededRandom.For(run.Plan.World.Seed, BacklogPurpose).OneIn(5) ? new BacklogWorkload(run, random)
+        LongCallPlans.IsChosen(run.Plan.World.Seed) ? new LongCallWorkload(run, random)
+        : SeededRandom.For(run.Plan.World.Seed, BacklogPurpose).OneIn(5) ? new BacklogWorkload(run, random)
         : SeededRandom.For(run.Plan.World.Seed, MembersPurpose).OneIn(3) ? new MemberWorkload(run, random)
         : SeededRandom.For(run.Plan.World.Seed, ErrandsPurpose).OneIn(4) ? new ErrandWorkload(run, random)
         : new ProbeWorkload(run, random);

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
@@ -7,6 +8,7 @@ using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
@@ -38,6 +40,9 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
 
     public abstract EffectDeliverers Effects { get; }
 
+    /// <summary>Whether an orderly stop first lets the running calls end.</summary>
+    public virtual bool DrainsCalls => false;
+
     public StepBudget Budget { get; } = new(run);
 
     public Tally Tally { get; } = new();
@@ -55,6 +60,9 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
     protected SeededRandom Random => random;
 
     protected List<EntityClient> Clients { get; } = [];
+
+    /// <summary>A way to other systems, and their names, in the place of <see cref="Effects"/>.</summary>
+    public virtual (IEffectCarrier, string[])? CarrierOf(NodeProcess process) => null;
 
     public virtual NodeOptions Configure(NodeOptions options) => options with
     {

@@ -1,0 +1,31 @@
+using ActorPhysics.Simulation.Processes;
+using ActorPhysics.Simulation.World;
+
+namespace ActorPhysics.Simulation.Spaces.Entities.LongCalls;
+
+/// <summary>When machines or links were impaired. It asks the world and not the nodes, so a moved leader or a split is no fault.</summary>
+internal sealed class FaultRecord(SpaceRun run)
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(47);
+
+    private readonly List<WorldTime> _impairedAt = [];
+
+    public void Start()
+    {
+        if (run.InService.Any(IsImpaired) || run.Living.Any(LacksNode))
+        {
+            _impairedAt.Add(run.Events.Now);
+        }
+
+        run.After(Period, Start);
+    }
+
+    public TimeSpan ImpairedBetween(WorldTime from, WorldTime until) => Period * _impairedAt.Count(time => time >= from && time <= until);
+
+    private bool IsImpaired(SimulatedNode node) =>
+        !node.IsRunning || node.IsPaused || node.Condition is { IsFull: true } or { Slowness: > 1 } or { Reads.Hangs: true }
+        || run.InService.Any(other => run.Cluster.Network.IsImpaired(node.Index, other.Index));
+
+    private bool LacksNode(SimulatedGroup group) =>
+        group.Observatory.Book.NewestOnTrunk.Configuration.Members.Any(member => !run.Cluster[member.Node].IsRunning);
+}
