@@ -15,8 +15,9 @@ internal sealed class SimulatedEngine(SimulatedFiles files) : IStoreEngine
 
     public string? Obstacle => null;
 
-    /// <summary>Whether a job found its database closed, as it may when its replica has ended.</summary>
-    public static bool IsClosed(Exception fault) => fault is ObjectDisposedException closed && closed.ObjectName == typeof(Database).FullName;
+    /// <summary>Whether a job found its database closed, as it may when its replica has ended or has installed a snapshot.</summary>
+    public static bool IsClosed(Exception fault) => fault is ObjectDisposedException closed
+        && (closed.ObjectName == typeof(Database).FullName || closed.ObjectName == typeof(StateDatabase.PendingCheckpoint).FullName);
 
     public bool IsImmutable(string fileName) => fileName.EndsWith(TableSuffix, StringComparison.Ordinal);
 
