@@ -64,6 +64,7 @@ internal sealed class BookingJudge(SpaceRun run, FaultRecord faults, Tally tally
         booking.Ended = run.Events.Now;
         booking.HasHungUp = hasHungUp;
         run.Trace?.Note($"the provider ends {booking}{(hasHungUp ? ", whose caller has hung up" : "")}");
+        tally.Add("AttemptCancelled", hasHungUp && IsCutShort(booking.Purchase) ? 1 : 0);
         if (hasHungUp && !IsCutShort(booking.Purchase) && run.Events.Now - booking.Began < Timeout * 0.99)
         {
             tally.Add("AttemptCutOff");
@@ -72,7 +73,6 @@ internal sealed class BookingJudge(SpaceRun run, FaultRecord faults, Tally tally
 
         if (Cancelled.TryGetValue(booking.Purchase.Id, out WorldTime cancelled))
         {
-            tally.Add("AttemptCancelled", hasHungUp ? 1 : 0);
             Require(run.Events.Now - cancelled < MaxSilence * 0.8 || MayBeCutOff(booking), $"{booking} has run on after its cancellation");
         }
     }

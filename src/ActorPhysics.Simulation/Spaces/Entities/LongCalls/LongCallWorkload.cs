@@ -25,7 +25,7 @@ internal sealed class LongCallWorkload(SpaceRun run, SeededRandom random) : Enti
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     // What was acknowledged.
-    private readonly List<(string Buyer, string Id)> _bought = [];
+    private readonly List<string> _bought = [];
     private readonly List<string> _batches = [];
     private int _purchaseCount;
     private string? _missing;
@@ -82,8 +82,7 @@ internal sealed class LongCallWorkload(SpaceRun run, SeededRandom random) : Enti
         {
             < 6 when mayBuy => BeginBatchAsync(client),
             < 36 when mayBuy => BuyAsync(client),
-            >= 57 when _bought.Count > 0 => CancelAsync(client, Random.Pick(_bought)),
-            56 when _batches.Count > 1 => AbandonAsync(client, _batches[1]),
+            59 when _batches.Count > 1 => AbandonAsync(client, _batches[1]),
             _ => client.States<BuyerState>().GetAsync(DrawBuyer()),
         };
     }
@@ -115,14 +114,19 @@ internal sealed class LongCallWorkload(SpaceRun run, SeededRandom random) : Enti
         }
 
         await client.Get<Buyer>(buyer).AskAsync(buy).ConfigureAwait(false);
-        _bought.Add((buyer, buy.Purchase.Id));
+        _bought.Add(buy.Purchase.Id);
+        if (Random.OneIn(4))
+        {
+            await DelayAsync(client, Random.Between(TimeSpan.Zero, Pause)).ConfigureAwait(false);
+            await CancelAsync(client.Get<Buyer>(buyer), buy.Purchase.Id).ConfigureAwait(false);
+        }
     }
 
-    private async Task CancelAsync(EntityClient client, (string Buyer, string Id) purchase)
+    private async Task CancelAsync(EntityRef buyer, string purchase)
     {
-        Books.MayEndEarly.Add(purchase.Id);
-        await client.Get<Buyer>(purchase.Buyer).AskAsync(new CancelPurchase(purchase.Id)).ConfigureAwait(false);
-        Books.Cancelled.TryAdd(purchase.Id, Run.Events.Now);
+        Books.MayEndEarly.Add(purchase);
+        await buyer.AskAsync(new CancelPurchase(purchase)).ConfigureAwait(false);
+        Books.Cancelled.TryAdd(purchase, Run.Events.Now);
     }
 
     private async Task BeginBatchAsync(EntityClient client)
@@ -162,7 +166,7 @@ internal sealed class LongCallWorkload(SpaceRun run, SeededRandom random) : Enti
 
         IEnumerable<string> missing =
         [
-            .. from id in made.Concat(_bought.Select(each => each.Id))
+            .. from id in made.Concat(_bought)
                where !bills.Exists(bill => bill.Purchase == id)
                select $"{id} has no answer",
             .. from id in _batches.Concat(batches.Keys)

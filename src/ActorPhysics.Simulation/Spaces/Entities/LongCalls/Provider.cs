@@ -60,7 +60,8 @@ internal sealed class Provider(SpaceRun run, NodeProcess process, BookingJudge b
         if (booking.Fate != BookingFate.Hangs)
         {
             // Only heartbeats keep the long ones alive.
-            After(random.OneIn(10) ? books.MaxSilence * 1.25 : random.Exponential(UsualDuration), () => hungUp.TrySetResult(false));
+            bool isLong = run.MayBegin && random.OneIn(4);
+            After(isLong ? books.MaxSilence * 1.4 : random.Exponential(UsualDuration), () => hungUp.TrySetResult(false));
         }
 
         books.End(booking, await hungUp.Task.ConfigureAwait(false));
