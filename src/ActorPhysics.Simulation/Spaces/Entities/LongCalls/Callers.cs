@@ -4,8 +4,9 @@ using ActorPhysics.Entities.Processes;
 namespace ActorPhysics.Simulation.Spaces.Entities.LongCalls;
 
 /// <summary>A call to the provider. The reply is the number of a <see cref="Booking"/>.</summary>
+/// <param name="Tenant">Null unless the destination has a limit. A key would make a new shard raise its version first.</param>
 /// <param name="Batch">Empty for a call of a <see cref="Buyer"/>.</param>
-internal sealed record Purchase(string Id, string Destination, string Tenant, string Batch = "", int AtOnce = 0) : IRequest<int>;
+internal sealed record Purchase(string Id, string Destination, string? Tenant, string Batch = "", int AtOnce = 0) : IRequest<int>;
 
 /// <summary>An answer as its entity got it.</summary>
 /// <param name="Booking">0 for a failure.</param>
@@ -92,7 +93,7 @@ internal sealed class BatchBuyer : Process<BatchState>
 
     private Step BuyAll()
     {
-        (_, string destination, string tenant, _, int atOnce) = State.Purchases[0];
+        (_, string destination, string? tenant, _, int atOnce) = State.Purchases[0];
         Step all = State.Kind switch
         {
             BatchKind.Calls => CallAll(destination, State.Purchases, then: Called, atOnce: atOnce, options: new CallOptions { LimitKey = tenant }),

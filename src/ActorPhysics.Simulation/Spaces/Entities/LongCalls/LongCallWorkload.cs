@@ -102,7 +102,12 @@ internal sealed class LongCallWorkload(SpaceRun run, SeededRandom random) : Enti
 
     private string DrawBuyer() => $"u{Random.Below(Buyers)}";
 
-    private Purchase DrawPurchase() => new($"p{_purchaseCount++}", Random.Pick(Provider.Destinations), Random.OneIn(4) ? "small" : "large");
+    private Purchase DrawPurchase()
+    {
+        string destination = Random.Pick(Provider.Destinations);
+        string tenant = Random.OneIn(4) ? "small" : "large";
+        return new Purchase($"p{_purchaseCount++}", destination, destination == Provider.Limited ? tenant : null);
+    }
 
     private async Task BuyAsync(EntityClient client)
     {
