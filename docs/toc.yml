@@ -12,6 +12,7 @@
 - { name: Maps and lists, href: entities-collections.md }
 - { name: Calls to other systems, href: entities-calls.md }
 - { name: Long and costly calls, href: entities-long-calls.md }
+- { name: Show the progress of a call, href: entities-progress.md }
 - { name: "Ask other entities", href: entities-asking.md }
 - { name: Processes, href: entities-processes.md }
 - { name: Many calls and children, href: entities-children.md }
@@ -142,6 +143,7 @@
     - href: design/outbox.md
     - href: design/processes.md
     - href: design/children.md
+    - href: design/progress.md
     - href: design/scheduler.md
     - href: design/http-keys.md
     - href: design/overload.md

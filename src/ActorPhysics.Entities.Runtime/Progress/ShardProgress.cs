@@ -17,7 +17,7 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Takes the reports for a shard's entities while its replica leads, and holds their readers' requests. Used on the replica's loop.</summary>
+/// <summary>Takes a shard's reports while its replica leads, and holds the readers' requests. Used on the replica's loop.</summary>
 internal sealed class ShardProgress(EntityShard shard, HostedGroup group) : ITimerTarget
 {
     private const int SweptPerTurn = 128;
