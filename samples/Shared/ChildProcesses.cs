@@ -40,6 +40,19 @@ internal sealed class ChildProcesses(string folder) : IDisposable
         process.WaitForExit();
     }
 
+    /// <summary>Sends SIGTERM, which Windows lacks, and returns the exit code.</summary>
+    public async Task<int> StopAsync(string name, CancellationToken cancellation)
+    {
+        Process process = _processes[name];
+        using Process signal = Process.Start("sh", ["-c", $"kill -TERM {process.Id}"]);
+        await process.WaitForExitAsync(cancellation);
+        _processes.Remove(name);
+        using (process)
+        {
+            return process.ExitCode;
+        }
+    }
+
     public void Dispose() => Array.ForEach([.. _processes.Keys], Kill);
 
     private void Log(string name, string? line)

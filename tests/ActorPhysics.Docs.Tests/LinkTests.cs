@@ -10,7 +10,8 @@ public sealed class LinkTests
     [Fact]
     public void Every_link_leads_to_a_file_and_an_anchor()
     {
-        string[] broken = [.. Pages.All.Concat(["CHANGELOG.md", "samples/Banking/README.md"]).SelectMany(page => Pages.Parse(page).Descendants<LinkInline>()
+        string[] others = ["CHANGELOG.md", "samples/Agents/README.md", "samples/Banking/README.md"];
+        string[] broken = [.. Pages.All.Concat(others).SelectMany(page => Pages.Parse(page).Descendants<LinkInline>()
             .Where(link => !link.Url!.Contains("://", StringComparison.Ordinal) && !Exists(page, link.Url))
             .Select(link => $"{page}: {link.Url}"))];
         Assert.True(broken.Length == 0, string.Join('\n', broken));
