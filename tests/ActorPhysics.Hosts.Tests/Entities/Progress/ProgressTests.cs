@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
@@ -85,6 +86,22 @@ public sealed class ProgressTests(Stories stories, ITestOutputHelper output) : I
             telling.Call.Report(piece);
             await waiting;
         }
+    }
+
+    [Fact]
+    public async Task A_browser_that_reads_nothing_does_not_hold_up_the_stop()
+    {
+        HostCluster cluster = await stories.OfAsync(Host.SeveralLoops);
+        await using WebApplication web = await ServeAsync(cluster);
+        var stalled = new Pipe(new PipeOptions(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
+        var http = new DefaultHttpContext { RequestServices = web.Services, Response = { Body = stalled.Writer.AsStream() } };
+        Task response = StoryAt(cluster, 1).ProgressAsEvents().ExecuteAsync(http);
+        await stalled.Reader.ReadAsync();
+        Assert.False(response.IsCompleted);
+
+        web.Lifetime.StopApplication();
+
+        await response.WaitAsync(Eventually.Patience);
     }
 
     [Fact]
