@@ -219,6 +219,17 @@ public sealed class ProgressTests
         Assert.Equal(1, PieceJson.Read<Dictionary<string, int>>(PieceJson.ToLine(new Dictionary<string, int> { ["a\n"] = 1 }))[0]["a\n"]);
     }
 
+    [Theory]
+    [InlineData("я😀<", 7)]
+    [InlineData("😀\n\"\\", 10)]
+    [InlineData("\u00a0\u3000", 5)]
+    public void A_piece_counts_its_text_as_utf8(string text, int bytes)
+    {
+        byte[] line = PieceJson.ToLine(text);
+
+        Assert.Equal((bytes, text), (line.Length - PieceJson.ToLine("").Length, Assert.Single(PieceJson.Read<string>(line))));
+    }
+
     [Fact]
     public void A_piece_that_is_too_large_or_of_another_type_is_refused()
     {

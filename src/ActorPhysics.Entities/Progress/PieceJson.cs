@@ -5,6 +5,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using ActorPhysics.Entities.Services;
+using ActorPhysics.Serialization;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Progress;
 
@@ -34,6 +36,7 @@ internal static class PieceJson
             throw new EntityException(EntityFailure.NotStorable, $"A piece of {typeof(T)} cannot be JSON: {fault.Message}", fault);
         }
 
+        json = JsonEscapes.Compact(UnsafeByteOperations.UnsafeWrap(json)).ToByteArray();
         if (json.Length > MaxBytes)
         {
             throw new EntityException(EntityFailure.TooLarge, $"The piece has {json.Length} bytes, and the limit is {MaxBytes}.");
@@ -78,8 +81,14 @@ internal static class PieceJson
             var json = new StringBuilder("\"");
             foreach (char each in value)
             {
-                bool needsEscape = each is < ' ' or '"' or '\\' || char.IsSurrogate(each);
-                _ = needsEscape ? json.Append(CultureInfo.InvariantCulture, $"\\u{(int)each:x4}") : json.Append(each);
+                _ = each switch
+                {
+                    '\n' => json.Append(@"\n"),
+                    '\r' => json.Append(@"\r"),
+                    '\t' => json.Append(@"\t"),
+                    < ' ' or '"' or '\\' or (>= '\ud800' and <= '\udfff') => json.Append(CultureInfo.InvariantCulture, $"\\u{(int)each:x4}"),
+                    _ => json.Append(each),
+                };
             }
 
             writer.WriteRawValue(json.Append('"').ToString(), skipInputValidation: true);
