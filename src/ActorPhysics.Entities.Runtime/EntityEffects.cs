@@ -32,10 +32,9 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller) : IEffec
         }
 
         // The outbox keeps no limit, and forgets its attempts when the shard takes the call into its store, as a new shard soon does.
-        if (node.Policies.Of(delivery.Effect.Destination) is { MostAttempts: 1 } or { MaxRunningPerKey: not null })
+        if (node.Policies.Of(delivery.Effect.Destination) is { MostAttempts: 1 } or { MaxRunningPerKey: not null } or { WantsLoggedAttempts: true })
         {
-            DeliveryResult held = DeliveryResult.Failed("The call waits until every replica of its shard has reported its version.");
-            _ended.Add((ended, held with { MustRetry = true }));
+            _ended.Add((ended, OutgoingCall.WaitsForVersion with { MustRetry = true }));
             return;
         }
 
@@ -43,7 +42,8 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller) : IEffec
         AttemptHistory? history = outgoing.WantsAnswer ? _histories.GetOrCreateValue(delivery.Effect) : null;
         node.Writes.Carry(outgoing.ToDelivery(delivery) with { History = history }, result =>
         {
-            bool isLast = delivery.Attempt >= node.Policies.Of(delivery.Effect.Destination).MostAttempts;
+            result = result with { MustRetry = result.IsNotStarted };
+            bool isLast = !result.MustRetry && delivery.Attempt >= node.Policies.Of(delivery.Effect.Destination).MostAttempts;
             bool isFinal = result.Outcome is DeliveryOutcome.Delivered or DeliveryOutcome.Refused || isLast;
             _ = EndAsync(call, outgoing.WantsAnswer && isFinal ? AnswerAsync(call, outgoing.Judge(result)) : Task.FromResult(result), ended);
         });

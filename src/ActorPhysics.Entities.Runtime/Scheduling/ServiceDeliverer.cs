@@ -97,8 +97,13 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         }
     }
 
-    private static AttemptResult ResultOf(Attempt attempt, OutgoingCall call, DeliveryResult result)
+    public static AttemptResult ResultOf(Attempt attempt, OutgoingCall call, DeliveryResult result)
     {
+        if (result.Fault is RetryLaterException && attempt.IsLast)
+        {
+            result = result with { Reason = $"{result.Reason} (Attempt {attempt.Item.Attempts + 1} was the last that MaxAttempts allows.)" };
+        }
+
         string reason = result.Outcome == DeliveryOutcome.Delivered ? "" : DeadLetters.Describe(attempt.Item, result.Reason);
 
         // A call that is ending gets the answer of a cancellation. A stop gives up no call that the next leader would have repeated.

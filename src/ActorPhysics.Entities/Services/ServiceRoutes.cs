@@ -38,6 +38,12 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     /// <summary>Only such a function hears of a cancellation. The other kind is promised that its attempt is awaited.</summary>
     public void AddFunction<TRequest, TReply>(Func<TRequest, CallAttempt, Task<TReply>> function) => Add(typeof(TRequest), async (delivery, limit) =>
     {
+        // From the outbox, the function would get no entity, client, checkpoint, progress or cancellation.
+        if (delivery is { Request: not null, Call: null })
+        {
+            return OutgoingCall.WaitsForVersion;
+        }
+
         CancellationToken cancelled = (delivery.Call as RunningCall)?.ListenForCancellation() ?? CancellationToken.None;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit, cancelled);
         using var progress = ProgressReporter.Begin(delivery);
@@ -73,7 +79,9 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
         string reason = $"The destination '{destination}' takes {types}, but not {delivery.Request?.Name ?? "an effect without a type"}.";
 
         // An earlier leader may have had a build that took the request, and a build that does not know the request may soon be replaced.
-        return delivery is { IsUnderFirstLeader: true, IsUnknownToBuild: false } ? DeliveryResult.Refused(reason) : DeliveryResult.NotStarted(reason);
+        return delivery.IsUnknownToBuild ? DeliveryResult.NotStarted(reason)
+            : delivery.IsUnderFirstLeader ? DeliveryResult.Refused(reason)
+            : DeliveryResult.Failed(reason);
     }
 
     private static async Task<DeliveryResult> CallAsync<TRequest, TReply>(

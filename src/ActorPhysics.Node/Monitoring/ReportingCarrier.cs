@@ -9,7 +9,7 @@ internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failu
 {
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => carrier.Carry(delivery, result =>
     {
-        if (result.Outcome != DeliveryOutcome.Delivered && !IsAnswer(delivery, result) && delivery.Call is not { WasInterrupted: true })
+        if (result.Outcome != DeliveryOutcome.Delivered && !IsAnswer(delivery, result) && !IsIntended(delivery, result))
         {
             result = TimeLimits.Explain(delivery, result, policies.Of(delivery.Effect.Destination));
             string caller = delivery is { Request: not null, Effect.Owner: { } owner } ? $" from {Encoding.UTF8.GetString(owner.Bytes)}" : "";
@@ -23,6 +23,10 @@ internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failu
     /// <summary>A refusal that an entity waits for, such as a declined card, is the application's business and no failure.</summary>
     private static bool IsAnswer(EffectDelivery delivery, DeliveryResult result) =>
         delivery.MaxAnswerBytes > 0 && result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
+
+    /// <summary>The entity has cancelled the call, or the function has thrown to ask for a pause, as one that polls does.</summary>
+    private static bool IsIntended(EffectDelivery delivery, DeliveryResult result) =>
+        delivery.Call is { WasInterrupted: true } || (result.Fault is not null && result.RetryAfter > TimeSpan.Zero);
 
     private static string KindOf(DeliveryResult result) => result switch
     {

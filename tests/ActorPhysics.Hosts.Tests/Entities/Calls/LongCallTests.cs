@@ -39,7 +39,8 @@ public sealed class LongCallTests : IAsyncLifetime
             Assert.Equal("cancelled", await ResultAsync(destination));
 
             await _cluster.EntitiesOf(1).Get<Video>($"{destination}/2").AskAsync(new Publish(destination, "resumes"));
-            Assert.Equal(destination == "once" ? "in doubt: busy" : "2 video render job", await ResultAsync($"{destination}/2"));
+            const string Exhausted = "in doubt: busy (Attempt 1 was the last that MaxAttempts allows.)";
+            Assert.Equal(destination == "once" ? Exhausted : "2 video render job", await ResultAsync($"{destination}/2"));
         }
     }
 
