@@ -55,7 +55,7 @@ internal sealed class AttemptRunner : ITimerTarget
         LeaderEpoch = epoch.Value,
     };
 
-    /// <summary><see cref="End"/> or <see cref="Withdraw"/> must follow.</summary>
+    /// <summary><see cref="Finish"/> or <see cref="Withdraw"/> must follow.</summary>
     public void Add(Attempt attempt, Scheduler scheduler)
     {
         _open.Add(attempt.Record!.Id, new OpenAttempt(attempt, scheduler));
@@ -79,27 +79,17 @@ internal sealed class AttemptRunner : ITimerTarget
     /// <summary>Takes back a start that may be logged. Nobody was called, so the attempt does not count.</summary>
     public void Withdraw(Attempt attempt) => End(attempt, AttemptResult.Postponed() with { GoesOnAtOnce = true });
 
-    public void End(Attempt attempt, AttemptResult result)
+    /// <summary>The deliverer has returned. A success is reported even if its attempt was given up, because it may save the next one.</summary>
+    public void Finish(Attempt attempt, Scheduler scheduler, AttemptResult result)
     {
-        if (Find(attempt.Record!) is not { Result: null } open)
+        if (attempt.IsLogged && result.Outcome == DeliveryOutcome.Delivered && Find(attempt.Record!) is not { Result: null })
         {
-            if (attempt.IsLogged && result.Outcome == DeliveryOutcome.Delivered)
-            {
-                ReportLateSuccess(attempt, "after it was given up, so its result is dropped");
-            }
-
-            return;
+            ReportLateSuccess(attempt, "after it was given up, so its result is dropped unless the call waits for its next attempt");
+            Find(attempt.Record!)?.CancelCheckpoints();
+            _open[attempt.Record!.Id] = new OpenAttempt(attempt, scheduler) { WasGivenUp = true };
         }
 
-        if (attempt.IsLogged)
-        {
-            open.End(result, _node.Clock.WallTime);
-            _reporter.Report(open);
-        }
-        else
-        {
-            Close(open);
-        }
+        End(attempt, result);
     }
 
     /// <inheritdoc cref="ShardView.Interrupt"/>
@@ -160,6 +150,24 @@ internal sealed class AttemptRunner : ITimerTarget
 
     private OpenAttempt? Find(LoggedAttempt attempt) => attempt.Incarnation == _node.Local.Run.Value ? _open.GetValueOrDefault(attempt.Id) : null;
 
+    private void End(Attempt attempt, AttemptResult result)
+    {
+        if (Find(attempt.Record!) is not { Result: null } open)
+        {
+            return;
+        }
+
+        if (attempt.IsLogged)
+        {
+            open.End(result, _node.Clock.WallTime);
+            _reporter.Report(open);
+        }
+        else
+        {
+            Close(open);
+        }
+    }
+
     private void SetTimer()
     {
         if (!_hasTimer)
@@ -201,7 +209,7 @@ internal sealed class AttemptRunner : ITimerTarget
 
     private void OnAnswered(OpenAttempt open, Settlement report, AttemptStatus status, MonotonicTime sentAt)
     {
-        if (Find(report.Attempt) is null)
+        if (Find(report.Attempt) != open)
         {
             return;
         }
@@ -218,7 +226,7 @@ internal sealed class AttemptRunner : ITimerTarget
             {
                 open.Attempt.Call!.Abort("The attempt was cancelled, because its shard has given it up.");
             }
-            else if (open.HasSucceeded && open.MayBeLost(_node.Loop.Now))
+            else if (open is { HasSucceeded: true, WasGivenUp: false } && open.MayBeLost(_node.Loop.Now))
             {
                 ReportLateSuccess(open.Attempt, "but was silent for effects.max-silence, so its result may be dropped");
             }

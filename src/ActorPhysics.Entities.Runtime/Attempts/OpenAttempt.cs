@@ -29,6 +29,9 @@ internal sealed class OpenAttempt(Attempt attempt, Scheduler scheduler)
 
     public bool HasSucceeded { get; private set; }
 
+    /// <summary>Whether it was opened again, only to report a late success.</summary>
+    public bool WasGivenUp { get; init; }
+
     public bool HasNews => Result is not null || _savers.Count > 0;
 
     /// <summary>The last third of the silence is for the deliverer to stop, before a leader may begin another attempt.</summary>

@@ -128,10 +128,10 @@ internal sealed class ReportHandler(EntityShard shard, HostedGroup group, ByteSt
     private bool IsHere(Settlement report) => shard.Leader is { Engine.State.MachineVersion: >= EntityRequests.LongCallsVersion } leader
         && leader.Ownership?.Owns(EntityKeys.EntityOf(report.Lane.Span)) != false;
 
-    /// <summary>Null if the attempt is over.</summary>
+    /// <summary>Null if the attempt is over, and the report of no use.</summary>
     private OwedItem? FindCall(EntityTables tables, Settlement report) =>
         tables.Lanes.Find(report.Lane.Span)?.Head is { } call && call.Number == report.Number
-        && LoggedAttempts.IsCurrent(call, report.Attempt, shard.Leader!.Progress.Applied)
+        && (LoggedAttempts.IsCurrent(call, report.Attempt, shard.Leader!.Progress.Applied) || LoggedAttempts.IsLateSuccess(call, report))
             ? call
             : null;
 

@@ -43,6 +43,7 @@ internal sealed class ShardCalls(
         [
             .. retries.Concat(Sample(LaneState.Ending)).Concat(Sample(LaneState.Admitted)).Select(HeadSince),
             .. Sample(LaneState.Ready).Select(call => policy.RatePerSecond is null ? HeadSince(call) : new LogTime(call.Since)),
+            .. SampleParked(queue.Name).Where(call => call.Attempts > 1).Select(HeadSince),
             .. RunsOf(queue.Name, SampledLanes, static _ => true).Select(run => DelayOf(run, policy)),
         ];
         return delays.Where(since => since <= now).Min();
@@ -65,6 +66,19 @@ internal sealed class ShardCalls(
     }
 
     private OwedItem HeadOf(ByteString lane) => tables.Lanes.Find(lane.Span)!.Head;
+
+    /// <summary>The calls that have failed are the oldest of their keys, and so the first at their gates.</summary>
+    private List<OwedItem> SampleParked(string queue)
+    {
+        List<OwedItem> calls = [];
+        byte[]? from = OwedKeys.IndexPrefix(queue, LaneState.Parked);
+        for (int gates = 0; gates < SampledLanes && ParkedReader.NextGate(tables, queue, ref from) is { } gate; gates++)
+        {
+            calls.AddRange(ParkedReader.FirstLanes(tables, queue, gate).Select(lane => lane.Row.Head));
+        }
+
+        return calls;
+    }
 
     private IEnumerable<Run> RunsOf(string queue, int mostLogged, Func<ByteString, bool> isWanted)
     {

@@ -299,7 +299,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     private void Call(Term term, Attempt attempt) => term.Services.Begin(attempt, result =>
     {
-        _runtime.Attempts.End(attempt, result);
+        _runtime.Attempts.Finish(attempt, term.Scheduler, result);
         if (attempt.IsLogged)
         {
             Report(attempt, result);

@@ -250,6 +250,51 @@ public sealed class CallLimitTests
         Assert.Equal([false, false, true], details.Pending.Select(work => work.WaitsForLimit));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void A_call_that_keeps_failing_is_late_also_while_it_waits_for_a_place(int failures, bool isLate)
+    {
+        Shard.Policy = Shard.Policy with { Timeout = TimeSpan.FromHours(1) };
+        _cluster.Call("t/failing", "a");
+        for (int i = 0; i < failures; i++)
+        {
+            _cluster.Wait(1000);
+            _cluster.End(Assert.Single(_cluster.Running), AttemptResult.Failed("down"));
+        }
+
+        _cluster.Call("t/a", "a", count: 20);
+        _cluster.Call("t/b", "b", count: 20);
+        _cluster.Wait(600_000);
+
+        Assert.Equal(isLate, Shard.Calls.FindDelay(Shard.Queue(Destination)) is not null);
+    }
+
+    [Fact]
+    public void A_late_success_withdraws_the_request_for_another_place()
+    {
+        _cluster.Call("t/a", "a", count: 3);
+        Attempt lost = _cluster.Running[0];
+        _cluster.End(lost, AttemptResult.Lost(lost, "silent"));
+        _cluster.Wait(1000);
+        Assert.Equal(1, Shard.Queue(Destination).WaitingForLimit);
+
+        _cluster.End(lost);
+
+        Assert.Equal((0, "aa"), (Shard.Queue(Destination).WaitingForLimit, _cluster.RunningKeys));
+        _cluster.Finish();
+    }
+
+    [Fact]
+    public void A_quota_holds_back_no_message_of_a_gate()
+    {
+        _cluster.Call("t/a", "a", count: 3);
+        _cluster.Finish();
+
+        Assert.Equal(3, _cluster.Messages.DistinctBy(message => message.GateMessage.Kind).Count());
+        Assert.DoesNotContain(_cluster.Messages, message => Shard.Machine.MayGrow(message.ToByteArray()));
+    }
+
     [Fact]
     public void A_call_from_before_the_limit_counts_for_the_tenant_in_its_request_values()
     {

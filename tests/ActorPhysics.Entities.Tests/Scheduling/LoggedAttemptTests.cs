@@ -1,9 +1,14 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Transactions;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
@@ -80,6 +85,68 @@ public sealed class LoggedAttemptTests
         Report(lost, Reply());
 
         Assert.Equal((2u, "kept"), (HeadOf(next).Running.Number, HeadOf(next).Checkpoint.ToStringUtf8()));
+    }
+
+    [Fact]
+    public void Only_the_success_of_a_lost_attempt_ends_a_call_that_waits_for_the_next_one()
+    {
+        Attempt lost = Begin(Logged);
+        Assert.Empty(After(SilenceMs));
+
+        Report(lost, AttemptResult.Dead("refused"));
+        Report(lost, new AttemptResult(new Settlement { Answer = new ServiceAnswer { Refusal = "no" } }, DeliveryOutcome.Refused));
+        Report(lost, Reply());
+        Report(lost, Reply());
+
+        Assert.True(AnswerIn(After(1000)).HasBody);
+        Assert.Equal((0, 1), (_shard.Queue("model").Pending, _shard.Queue(OwedQueues.Messages).Pending));
+    }
+
+    [Fact]
+    public void A_held_restore_repeats_a_running_attempt_only_once_it_is_resumed_and_with_its_checkpoint()
+    {
+        Save(Begin(Logged), 1, "job");
+        _shard = _shard.Restore(incarnation: 8);
+        _shard.Paused = PausedQueues.All;
+        Assert.Empty(Lead(Logged));
+        Assert.Empty(After(SilenceMs));
+        Assert.Empty(After(SilenceMs));
+
+        _shard.Paused = PausedQueues.None;
+
+        Attempt next = Assert.Single(_shard.Plan());
+        Assert.Equal((2u, "job", false), (next.Record!.Number, next.Item.Checkpoint.ToStringUtf8(), next.IsOwn));
+    }
+
+    [Fact]
+    public void A_sole_attempt_that_a_backup_holds_is_in_doubt_and_not_repeated()
+    {
+        Begin(Once);
+        _shard = _shard.Restore(incarnation: 8);
+        Assert.Empty(Lead(Once));
+
+        Assert.True(AnswerIn(After(SilenceMs)).HasFailure);
+    }
+
+    [Fact]
+    public void A_checkpoint_and_a_result_pass_the_lock_of_a_transaction_that_cancels_the_call()
+    {
+        Attempt attempt = Begin(Logged);
+        var key = SpaceKey.OfText("chat/a");
+        var part = new TransactionPartId(new TransactionId(new LogTime(_shard.Now), 1), new PartNumber(1));
+        PartAnchor[] parts = [new("", new GroupId(2), SpaceKey.OfText("chat/b")), new("", new GroupId(1), key)];
+        byte[] commit = _shard.RequestOf("chat/a", TestShard.Sending(new Send { Cancel = "turn" })).ToByteArray();
+        _shard.Apply(CommandKind.Prepare, TransactionCodec.Encode(new PartOrder(part, key, [], [commit], [.. parts])));
+        Assert.True(_shard.State.Transactions!.HasLocks);
+
+        Save(attempt, 1, "job");
+        Assert.Equal("job", HeadOf(attempt).Checkpoint.ToStringUtf8());
+        Report(attempt, Reply());
+        var finish = new FinishOrder(part, key, IsCommitted: true, new LogTime(_shard.Now), default, "");
+        _shard.Apply(CommandKind.Finish, TransactionCodec.Encode(finish));
+
+        Assert.False(_shard.State.Transactions.HasLocks);
+        Assert.True(AnswerIn(_shard.Plan()) is { HasBody: true, IsCancelled: false });
     }
 
     [Fact]

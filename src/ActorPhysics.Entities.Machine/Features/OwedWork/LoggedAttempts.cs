@@ -32,6 +32,11 @@ internal static class LoggedAttempts
         ? call.Running is null && call.Attempts + 1 == attempt.Number && HasCurrentToken(attempt, now)
         : attempt.Equals(call.Running);
 
+    /// <summary>Whether an attempt that was given up has succeeded after all, and no other has taken its place.</summary>
+    public static bool IsLateSuccess(OwedItem call, Settlement end) => call.Running is null
+        && end is { Kind: SettlementKind.Done, Attempt.Serial: > 0 } and ({ Answer: null or { HasBody: true } } or { HasLostReply: true })
+        && end.Attempt.Serial <= call.Starts;
+
     /// <summary>False if the call has this checkpoint or a later one, or if its entity is erased.</summary>
     public static bool LacksCheckpoint(EntityTables tables, OwedItem call, Settlement checkpoint) =>
         ErasedWork.MarkOf(tables, EntityKeys.EntityOf(checkpoint.Lane.Span), call) == 0
@@ -72,7 +77,7 @@ internal static class LoggedAttempts
 
     private static bool TryEnd(in ApplyContext context, OwedItem call, Settlement end)
     {
-        if (!Equals(end.Attempt, call.Running))
+        if (!Equals(end.Attempt, call.Running) && !IsLateSuccess(call, end))
         {
             return false;
         }
