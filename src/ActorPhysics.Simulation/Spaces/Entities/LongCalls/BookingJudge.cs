@@ -71,6 +71,13 @@ internal sealed class BookingJudge(SpaceRun run, FaultRecord faults, Tally tally
             Require(MayBeCutOff(booking), $"the caller of {booking} has hung up for no reason");
         }
 
+        // In the one world, a shard may have its only copy on the caller's node.
+        if (run.Plan.Outage is null && booking.CallerPausedFor == TimeSpan.Zero)
+        {
+            TimeSpan isolated = run.Events.Now - WorldTime.Max(booking.Began, faults.LastLinked(booking.Caller.Node));
+            Require(isolated < MaxSilence, $"{booking} has run on although its node was cut off");
+        }
+
         if (Cancelled.TryGetValue(booking.Purchase.Id, out WorldTime cancelled))
         {
             Require(run.Events.Now - cancelled < MaxSilence * 0.8 || MayBeCutOff(booking), $"{booking} has run on after its cancellation");
