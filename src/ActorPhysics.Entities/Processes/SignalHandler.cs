@@ -183,8 +183,9 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         {
             await RunNextStepAsync(fanOut, wait).ConfigureAwait(true);
         }
-        else if (!fanOut.HasNextAnswer)
+        else if (!fanOut.HasNextAnswer || row.Held + row.Running.Count < row.AtOnce)
         {
+            // The next items run while the last answers are handed on, but they do not outrun those.
             await fanOut.StartAsync(isAlone: !hasRunEach).ConfigureAwait(true);
         }
     }

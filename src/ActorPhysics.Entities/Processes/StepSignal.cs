@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -11,7 +12,7 @@ namespace ActorPhysics.Entities.Processes;
 internal sealed record StepSignal(ulong Tag = 0, string? Parent = null, ulong Nonce = 0, bool IsRepeat = false, ulong[]? Awaited = null)
 {
     // To a child. The start is a question, whose one part is the request.
-    public const string Start = "$step-start";
+    public const string Start = StepItems.StartMessage;
     public const string Cancel = "$step-cancel";
     public const string Probe = "$step-probe";
 

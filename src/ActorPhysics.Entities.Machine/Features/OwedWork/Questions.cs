@@ -64,6 +64,12 @@ internal static class Questions
     /// <summary>A question that is given up becomes a dead letter only if its sender can no longer be told.</summary>
     public static void Conclude(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
     {
+        // The reply to a child's start tells only a parent that was put back anything. A large fan-out would fill its lane with them.
+        if (item.Call.Message.Name == StepItems.StartMessage && end.Answer is { HasBody: true } && PutBacksFeature.TokenOf(tables, entity) == 0)
+        {
+            return;
+        }
+
         if (!item.IsAnswered)
         {
             bool isCertain = end is { Kind: SettlementKind.Dead, IsInDoubt: false };

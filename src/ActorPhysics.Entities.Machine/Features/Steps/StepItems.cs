@@ -16,6 +16,9 @@ internal static class StepItems
     /// <summary>Has a <see cref="Send"/> with only the receiver for each child, in the order of their starts.</summary>
     public const string Children = "$step-children";
 
+    /// <summary>The question that starts a child.</summary>
+    public const string StartMessage = "$step-start";
+
     public const string ProcessKey = "process";
 
     private const int MaxShownChildren = 50;
