@@ -8,6 +8,8 @@ namespace ActorPhysics.Entities;
 internal interface IMayFail
 {
     bool HasFailed { get; }
+
+    bool IsInDoubt { get; }
 }
 
 /// <summary>How a call to another system, or a question to another entity, ended.</summary>
@@ -68,6 +70,8 @@ public sealed class Answers<TRequest, TReply>(IEnumerable<Answer<TRequest, TRepl
     public int Count => _all.Count;
 
     bool IMayFail.HasFailed => _all.Exists(static answer => answer.Failure is not null);
+
+    bool IMayFail.IsInDoubt => _all.Exists(static answer => answer.IsInDoubt);
 
     public Answer<TRequest, TReply> this[int index] => _all[index];
 

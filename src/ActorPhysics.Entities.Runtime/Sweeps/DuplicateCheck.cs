@@ -1,5 +1,4 @@
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using Microsoft.Extensions.Logging;

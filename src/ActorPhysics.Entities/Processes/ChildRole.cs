@@ -15,10 +15,22 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
 
     public bool OwesAnswer => Parent is { IsAnswered: false };
 
-    public static ServiceAnswer FailureOf(string reason)
+    /// <param name="isInDoubt">Null to go by what has happened to the child.</param>
+    public ServiceAnswer FailureOf(string reason, bool? isInDoubt = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(reason);
-        return new ServiceAnswer { Refusal = reason[..Math.Min(reason.Length, LongestReason)] };
+        string text = reason[..Math.Min(reason.Length, LongestReason)];
+        isInDoubt ??= Parent is { HasDoubt: true } or { IsCancelled: true };
+        return isInDoubt.Value ? new ServiceAnswer { Failure = text } : new ServiceAnswer { Refusal = text };
+    }
+
+    /// <summary>A parent must not take a failure for certain if the child's own request may have been carried out.</summary>
+    public void NoteDoubtIn(Message message, object request)
+    {
+        if (OwesAnswer && (message.Answer is { HasFailure: true } || request is IMayFail { IsInDoubt: true }))
+        {
+            Parent!.HasDoubt = true;
+        }
     }
 
     public bool IsStartedBy(StepSignal signal) => Parent is { } parent && (parent.Key, parent.Tag) == (signal.Parent, signal.Tag);

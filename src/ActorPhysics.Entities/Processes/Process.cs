@@ -93,7 +93,8 @@ public abstract class Process<TState> : Entity<TState>
 
     /// <summary>Ends the process, and gives its parent a failure. Without a parent, it only ends.</summary>
     /// <param name="reason">The parent gets its first 2,000 characters.</param>
-    protected Step EndWithFailure(string reason) => new(Runner) { End = ChildRole.FailureOf(reason) };
+    /// <param name="isInDoubt">By default the failure is in doubt if this process was cancelled, or has had an answer in doubt.</param>
+    protected Step EndWithFailure(string reason, bool? isInDoubt = null) => new(Runner) { End = Runner.Work.AsChild.FailureOf(reason, isInDoubt) };
 
     /// <summary>The step to which a cancelled child moves. Its step's calls and children are cancelled already. Override it to compensate.</summary>
     protected virtual Step CancelledByParent() => End();

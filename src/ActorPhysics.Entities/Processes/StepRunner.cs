@@ -49,6 +49,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             Work.Leave();
         }
 
+        Work.AsChild.NoteDoubtIn(message, request);
         ByteString reply = await DispatchAsync(handler, request).ConfigureAwait(true);
         Causes.Finish();
         await Work.FinishAsync(isWaiting: !context.Outcome.Deleted && _waits is not [], _end).ConfigureAwait(true);

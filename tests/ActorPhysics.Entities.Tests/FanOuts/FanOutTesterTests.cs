@@ -86,6 +86,7 @@ public sealed class FanOutTesterTests
         await Assert.ThrowsAsync<RefusedException>(() => _sheet.AnswerAsync(late));
 
         Assert.Equal(("CancelledByParent", true), (draft.State!.Step, draft.AnswerToParent<Print, string>()!.IsCancelled));
+        Assert.True(draft.AnswerToParent<Print, string>()!.IsInDoubt);
     }
 
     internal sealed class Draft : Process<SheetState>

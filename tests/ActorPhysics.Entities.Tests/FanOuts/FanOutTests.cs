@@ -34,6 +34,27 @@ public sealed class FanOutTests
         AssertNothingIsLeft();
     }
 
+    [Fact]
+    public async Task A_failure_is_in_doubt_if_the_call_of_the_child_was()
+    {
+        await _shop.PublishAsync(new Publish("children"), "garbled", "bad");
+
+        await _shop.AnswerAllAsync();
+
+        Assert.Equal("Done: doubt, failed", _shop.Summary);
+    }
+
+    [Fact]
+    public async Task Further_children_run_while_the_last_results_are_handed_on()
+    {
+        await _shop.PublishAsync(new Publish("listed children", AtOnce: 4), "a", "b", "c", "d", "e");
+
+        Array.ForEach(["a", "b", "c", "d"], text => _shop.End(text));
+        await _shop.DeliverAsync();
+
+        Assert.True(Assert.Single(_shop.Running).Item.Number < _shop.Mail.Single(mail => Printery.TextOf(mail) == "kept 4").Number);
+    }
+
     [Theory]
     [MemberData(nameof(Ways))]
     public async Task A_wait_for_nothing_ends(string way)
