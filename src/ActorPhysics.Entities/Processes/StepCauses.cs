@@ -50,6 +50,11 @@ internal sealed class StepCauses
     public void OnEnded(StoredWait wait)
     {
         _hasEnded = _context.Source.TakesCauses && !HasMoved;
+        if (IsLegacy && _context.Source.MayRepeat && Array.Exists(_waits, other => other != wait && other.Then == wait.Then))
+        {
+            LegacyKeys.Report(_context.Logger, _entity, $"another wait led to {wait.Then} the first time");
+        }
+
         if (!_hasEnded || _stored is null)
         {
             return;

@@ -115,6 +115,23 @@ public sealed class RestoredWorkTests : IDisposable
     }
 
     [Fact]
+    public async Task A_process_of_the_earlier_release_is_named_if_its_key_depends_on_which_wait_ends()
+    {
+        await using (HostCluster former = await StartAsync<Levy>(Host.Standalone, isEarlier: true))
+        {
+            await former.SucceedsAsync("outbox", "pause", "--timers");
+            await former.EntitiesOf(1).Get<Claim>("a").AskAsync(new StartLater());
+            await former.SucceedsAsync("backup", Backup);
+        }
+
+        await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone, restore: await UnpackAsync());
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
+        await cluster.EntitiesOf(1).States<BillState>().WaitForEndAsync("a").WaitAsync(CommandLine.Patience);
+
+        Assert.Contains(cluster.Transcript, line => line.Contains("claim/a repeats work", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Two_erasures_in_a_shard_of_the_earlier_version_keep_the_balance_or_list_a_failure()
     {
         await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone, isEarlier: true);
@@ -252,6 +269,12 @@ public sealed class RestoredWorkTests : IDisposable
     internal sealed class Claim : Process<BillState>
     {
         public void Handle(Due _) => MoveTo(Collect);
+
+        public void Handle(StartLater _) => MoveTo(Wait);
+
+        private Step Wait() => When(IsUrgent, then: Collect).Or(After(TimeSpan.FromMilliseconds(1), then: Collect));
+
+        private bool IsUrgent() => Id == "urgent";
 
         private Step Collect() => Call("cards", new Debit(Id), then: Paid).Or(After(TimeSpan.FromDays(1), then: Cancelled));
 
