@@ -48,11 +48,13 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         // What is left until a deadline may be negative.
         TimeSpan? own = delivery.Timeout < TimeSpan.Zero ? TimeSpan.Zero : delivery.Timeout;
         TimeSpan patience = own ?? TimeoutOf?.Invoke(delivery.Effect.Destination) ?? timeout;
-        _ = Task.Run(async () =>
+        _ = Task.Run(CarryAsync, CancellationToken.None);
+
+        async Task CarryAsync()
         {
             DeliveryResult result = await AttemptAsync(delivery, patience).ConfigureAwait(false);
             loop.Post(new Answer(ended, result));
-        });
+        }
     }
 
     private static async Task<DeliveryResult> RunAsync(DelivererRun run, IEffectDeliverer deliverer, EffectDelivery delivery, CancellationToken token)
