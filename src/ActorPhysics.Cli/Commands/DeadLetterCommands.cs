@@ -128,8 +128,8 @@ internal sealed class DeadLetterCommands
         if (inDoubt > 0)
         {
             Console.WriteLine(
-                $"{inDoubt} stay dead, because they may have taken effect and their receipts may have expired. "
-                + "Check their entities, then drop them or requeue them with --force.");
+                $"{inDoubt} stay dead, because they may have taken effect, and would then do so twice. 'actorphysics outbox --dead' says why. "
+                + "Check their entities and your providers' records, then drop them or requeue them with --force.");
         }
     }
 }

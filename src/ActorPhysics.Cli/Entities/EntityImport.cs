@@ -104,7 +104,8 @@ internal sealed class EntityImport(EntityRepairer repairer)
         }
         catch (RequestException)
         {
-            await Console.Error.WriteLineAsync($"the import stops at line {number}; lines near it may be applied without being counted");
+            await Console.Error.WriteLineAsync(
+                $"the import stops at line {number}; lines near it may be applied without being counted. Run it again to finish it");
             throw;
         }
 

@@ -98,7 +98,7 @@ internal sealed class AttemptWatch
 
     private static string? WhyLost(ShardView view, LoggedAttempt attempt, MonotonicTime heardAt) => view.PresenceOf(attempt, heardAt) switch
     {
-        Presence.Gone => "has started again",
+        Presence.Gone => "has started again, or was restored from a backup",
         Presence.Unknown when view.Now.Since(heardAt).TotalMilliseconds >= attempt.MaxSilenceMs =>
             $"was silent for {attempt.MaxSilenceMs / 1000} s (effects.max-silence)",
         _ => null,
