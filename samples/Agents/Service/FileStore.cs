@@ -21,7 +21,7 @@ internal sealed class FileStore(string folder)
         string path = Path.Combine(Directory.CreateDirectory(folder).FullName, name);
 
         // A file that exists is not truncated and gets the same bytes, so its readers notice nothing.
-        using var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite, FileOptions.WriteThrough);
+        using var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
         await RandomAccess.WriteAsync(file, json, fileOffset: 0, CancellationToken.None);
         return new ChatMessage(message.Role, [new HostedFileContent(name), .. message.Contents.OfType<FunctionCallContent>()]);
     }
