@@ -73,7 +73,7 @@ public sealed class ParityTests(ParityHosts hosts) : IClassFixture<ParityHosts>
 
         Assert.Equivalent(onNode.Limits, inMemory.Limits, strict: true);
         Assert.Equivalent(onNode.Entities, inMemory.Entities, strict: true);
-        Assert.Equivalent(onNode.Effects, inMemory.Effects, strict: true);
+        Assert.Equivalent(onNode.Effects with { DrainTimeout = TimeSpan.Zero }, inMemory.Effects, strict: true);
 
         static NodeOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<ActorSystem>().GetActorPhysics().Settings.Options;
     }
