@@ -27,7 +27,7 @@ public sealed class RunningCallTests
         await using WebApplication site = await StartDashboardAsync(cluster);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri(site.Urls.Single()) };
         string[] ids = ["logged", "plain"];
-        await Task.WhenAll(ids.Select(id => cluster.EntitiesOf(1).Get<Film>(id).AskAsync(new Render())));
+        await Task.WhenAll(ids.Select(id => cluster.EntitiesOf(1).Get<Film>(id).AskAsync(new Render(), CancellationToken.None)));
         await HostCluster.UntilAsync(() => Task.FromResult(Volatile.Read(ref running) == ids.Length));
 
         JsonArray listed = JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["running"]!.AsArray();
@@ -59,8 +59,9 @@ public sealed class RunningCallTests
 
         async Task<JsonArray?> ReadRunningAsync(string view)
         {
-            using HttpResponseMessage response = await http.GetAsync($"/dashboard/{view}");
-            return response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsStringAsync())!["running"]!["rows"]!.AsArray() : null;
+            using HttpResponseMessage response = await http.GetAsync($"/dashboard/{view}", CancellationToken.None);
+            string body = await response.Content.ReadAsStringAsync(CancellationToken.None);
+            return response.IsSuccessStatusCode ? JsonNode.Parse(body)!["running"]!["rows"]!.AsArray() : null;
         }
     }
 

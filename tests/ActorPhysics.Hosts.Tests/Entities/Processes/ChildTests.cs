@@ -90,8 +90,8 @@ public sealed class ChildTests
         string body = "";
         await HostCluster.UntilAsync(async () =>
         {
-            using HttpResponseMessage response = await http.GetAsync($"{app.Urls.Single()}/node/entity.json?type=film&id=a");
-            body = await response.Content.ReadAsStringAsync();
+            using HttpResponseMessage response = await http.GetAsync($"{app.Urls.Single()}/node/entity.json?type=film&id=a", CancellationToken.None);
+            body = await response.Content.ReadAsStringAsync(CancellationToken.None);
             return response.IsSuccessStatusCode;
         });
         return JsonNode.Parse(body)!;
