@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Text.Json;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Compatibility.Tests.Service;
 using ActorPhysics.Compatibility.Tests.Work;
@@ -9,6 +10,7 @@ using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 using static ActorPhysics.Compatibility.Tests.Work.WorkContents;
@@ -65,8 +67,9 @@ public sealed class ReleasedWorkTests : IDisposable
 
         await RestoreAsync(host, manifest, "latest", async node =>
         {
-            await FinishWorkAsync(node, manifest, hasSplit: true);
             await CheckShardsAsync(node, count: 3);
+            await ContinueHeldJobAsync(node);
+            await FinishWorkAsync(node, manifest, hasSplit: true);
         });
     }
 
@@ -79,8 +82,9 @@ public sealed class ReleasedWorkTests : IDisposable
 
         await RestoreAsync(host, manifest, $"{manifest.BeforeLastErasure:O}", async node =>
         {
-            await FinishWorkAsync(node, manifest, hasSplit: false);
             await CheckShardsAsync(node, count: 2);
+            await ContinueHeldJobAsync(node);
+            await FinishWorkAsync(node, manifest, hasSplit: false);
         });
     }
 
@@ -110,6 +114,19 @@ public sealed class ReleasedWorkTests : IDisposable
     {
         _key.Dispose();
         Directory.Delete(_folder, recursive: true);
+    }
+
+    /// <summary>A job of 0.5.0 cannot repeat its idempotency keys, so it waits for an operator after a restore.</summary>
+    private static async Task ContinueHeldJobAsync(WorkNode node)
+    {
+        var held = new DeadLetterFilter { Reason = "would repeat their calls under other idempotency keys" };
+        OutboxClient[] outboxes = [.. (await node.DescribeAsync()).Map.Shards.Select(shard => new OutboxClient(node.Client, shard.Group))];
+
+        await EntityContents.UntilAsync(async () => (await RequeueAsync(force: false)).Any(result => result.InDoubt == 1));
+        Assert.Equal(Batch, (await node.Entities.States<JobState>(BonusRun.TypeName).GetAsync("spring"))!.Sent);
+        Assert.Equal(1, (await RequeueAsync(force: true)).Sum(result => result.Requeued));
+
+        Task<RequeueResult[]> RequeueAsync(bool force) => Task.WhenAll(outboxes.Select(outbox => outbox.RequeueMatchingAsync(held, force)));
     }
 
     private static async Task FinishWorkAsync(WorkNode node, WorkManifest manifest, bool hasSplit)

@@ -27,7 +27,7 @@ public sealed class RunningCallTests
         await using WebApplication site = await StartDashboardAsync(cluster);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri(site.Urls.Single()) };
         string[] ids = ["logged", "plain"];
-        await Task.WhenAll(ids.Select(id => cluster.EntitiesOf(1).Get<Film>(id).AskAsync(new Render(), CancellationToken.None)));
+        await Task.WhenAll(ids.Select(id => cluster.EntitiesOf(1).Get<Film>(id).AskAsync(new Render(), cancellation: CancellationToken.None)));
         await HostCluster.UntilAsync(() => Task.FromResult(Volatile.Read(ref running) == ids.Length));
 
         JsonArray listed = JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["running"]!.AsArray();
