@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -40,7 +41,7 @@ internal sealed class ProgressReporter(EntityCaller caller, ByteString key, Prog
             Lane = ByteString.CopyFrom(OwedKeys.Lane(item.Call.Key.Span, item)),
             Number = item.Number,
             Destination = item.Queue,
-            Name = item.Name,
+            Name = StepTags.IsGivenName(item.Name) ? item.Name : "",
             Attempt = delivery.Attempt,
             Group = delivery.Token.Group.Value,
             AppliedIndex = delivery.Certificate.Coordinate.Index.Value,
