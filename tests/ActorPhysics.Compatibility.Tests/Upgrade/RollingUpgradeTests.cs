@@ -75,7 +75,11 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         await entities.CheckArchiveAsync(cluster.Folder);
 
         // No commit was lost or applied twice, no abort took effect, and both groups saw the same order.
-        string[] results = [.. outcomes.SelectMany(line => line.Split(';')).OrderBy(result => result.Length).ThenBy(result => result, StringComparer.Ordinal)];
-        Assert.Equal(Enumerable.Range(1, results.Length).Select(count => $"{count} {count}"), results);
+        // A commit whose outcome was looked up late has no results, and stands for exactly one missing count.
+        string[] commits = [.. outcomes.SelectMany(line => line.Split(';'))];
+        string[] results = [.. commits.Where(each => each != "").OrderBy(each => each.Length).ThenBy(each => each, StringComparer.Ordinal)];
+        string[] counts = [.. Enumerable.Range(1, commits.Length).Select(count => $"{count} {count}")];
+        Assert.Equal(counts.Intersect(results, StringComparer.Ordinal), results);
+        Assert.Equal(counts[^1], results[^1]);
     }
 }
