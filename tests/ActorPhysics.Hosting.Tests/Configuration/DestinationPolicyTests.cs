@@ -37,7 +37,8 @@ public sealed class DestinationPolicyTests
 
         var backoff = TimeSpan.FromMilliseconds(10);
         Assert.Equal((7U, 1_000_000L), (defaults.MostAttempts, defaults.MostBacklog));
-        Assert.Equal(defaults with { MostInFlight = 2, RatePerSecond = 0.5, MinBackoff = backoff, MaxBackoff = backoff }, named["cards"]);
+        Assert.Equal(
+            defaults with { MostInFlight = 2, HasOwnSlots = true, RatePerSecond = 0.5, MinBackoff = backoff, MaxBackoff = backoff }, named["cards"]);
         Assert.Equal(defaults with { MostBacklog = 5 }, named["$timers"]);
     }
 
