@@ -75,7 +75,10 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
         // A second answer to a question would come after the first.
         await UntilAsync(client, () => Run.Driver.IsIdle && Run.Living.All(IsAtRest)).ConfigureAwait(false);
         SearchStores();
-        while (!await TryAsync(ReadAllAsync(client)).ConfigureAwait(false) || !await TryAsync(CompareIndexAsync(client)).ConfigureAwait(false))
+
+        // A poll whose outcome was unknown may begin only now.
+        while (!await TryAsync(ReadAllAsync(client)).ConfigureAwait(false) || !await TryAsync(CompareIndexAsync(client)).ConfigureAwait(false)
+            || _missing is not null)
         {
             await DelayAsync(client, Pause).ConfigureAwait(false);
         }
