@@ -65,7 +65,7 @@ internal sealed class AssemblyCompiler(Checkout checkout)
     }
 
     public IEnumerable<string> ReferencesOf(string project, string binaries) =>
-        Sdk.PlatformAssemblies(withAkka: project is "ActorPhysics.Akka" or "ActorPhysics.Akka.TestKit")
+        Sdk.PlatformAssemblies(withAkka: project == "ActorPhysics.Akka")
             .Concat(checkout.ReferencesOf(project).Select(name => Path.Combine(binaries, name + ".dll")));
 
     /// <summary>The project's own and generated source files, by their path from the root.</summary>
