@@ -24,6 +24,8 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
 
     private SimulatedCluster Cluster => process.Node.Cluster;
 
+    private bool HasFaults => !Cluster.Network.IsHealed && !workload.IsInstant;
+
     public NodePorts AddTo(NodePorts ports, NodeOptions options)
     {
         ClientOptions client = NodeLinkConnection.OptionsFor(options, ports.Clock, () => process.Core) with
@@ -79,7 +81,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
             result = DeliveryResult.Failed(fault.Message);
         }
 
-        After(DrawDelay(), () => ended(!Cluster.Network.IsHealed && random.OneIn(5) ? DeliveryResult.Failed("the answer was lost") : result));
+        After(DrawDelay(), () => ended(HasFaults && random.OneIn(5) ? DeliveryResult.Failed("the answer was lost") : result));
     }
 
     private void RunHandlers(Action work)
@@ -101,8 +103,17 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
     }
 
     /// <summary>Some delays outlast an election.</summary>
-    private TimeSpan DrawDelay() =>
-        !Cluster.Network.IsHealed && random.OneIn(16) ? random.Between(TimeSpan.Zero, Cluster.Plan.Options.ElectionTimeoutMaximum * 2) : random.Exponential(MeanDelay);
+    private TimeSpan DrawDelay()
+    {
+        if (workload.IsInstant)
+        {
+            return TimeSpan.Zero;
+        }
+
+        return HasFaults && random.OneIn(16)
+            ? random.Between(TimeSpan.Zero, Cluster.Plan.Options.ElectionTimeoutMaximum * 2)
+            : random.Exponential(MeanDelay);
+    }
 
     private void After(TimeSpan delay, Action work)
     {

@@ -43,6 +43,9 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
     /// <summary>Whether an orderly stop first lets the running calls end.</summary>
     public virtual bool DrainsCalls => false;
 
+    /// <summary>Whether handlers and calls to other systems take no time, and no answer is lost.</summary>
+    public virtual bool IsInstant => false;
+
     public StepBudget Budget { get; } = new(run);
 
     public Tally Tally { get; } = new();
