@@ -77,6 +77,7 @@
     - href: operations/consumers.md
     - href: operations/upgrades.md
     - href: upgrading.md
+    - href: upgrading-older.md
     - href: operations/capacity.md
     - href: operations/nodes.md
     - href: operations/membership.md
