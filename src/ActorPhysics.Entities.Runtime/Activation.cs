@@ -207,7 +207,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             {
                 (CallReply reply, Exception? fault, int stateBytes) = batch.Results[i];
                 Report(_calls[i], batch.Commit.Outcomes[i], reply.Kind, fault, stateBytes);
-                Runtime.Replies.Respond(_calls[i], reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
+                Runtime.Replies.Respond(_calls[i], reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null, answer);
             }
 
             _calls.RemoveRange(0, count);

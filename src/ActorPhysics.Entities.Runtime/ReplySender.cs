@@ -19,10 +19,11 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
     private const long MaxWaitingBytes = 256 * 1024 * 1024;
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(5);
 
-    private List<(RequestToken Token, ReadOnlyMemory<byte> Reply, MonotonicTime Deadline)> _waiting = [];
+    private List<(RequestToken Token, ReadOnlyMemory<byte> Reply, MonotonicTime Deadline, PeerAnswer? Confirmation)> _waiting = [];
     private long _waitingBytes;
 
-    public void Respond(PendingCall call, CallReply reply, bool isRecorded)
+    /// <param name="confirmation">The replica's answer to the commit or the check of this very outcome, if there was one.</param>
+    public void Respond(PendingCall call, CallReply reply, bool isRecorded, PeerAnswer? confirmation = null)
     {
         reply.IsRecorded = isRecorded;
         if (call.Call.Repair is not null)
@@ -30,14 +31,14 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
             reply = new CallReply(reply) { RestFactor = node.ClientPressure.At(node.Loop.Now).RestFactorOfRewrites() };
         }
 
-        Respond(call, EntityRequests.Encode(reply));
+        Respond(call, EntityRequests.Encode(reply), call.Call.WantsCertificate ? confirmation : null);
     }
 
     public void Respond(PendingCall call, PeerAnswer answer)
     {
         if (answer.IsDone)
         {
-            Respond(call, answer.Result);
+            Respond(call, answer.Result, confirmation: null);
             return;
         }
 
@@ -48,13 +49,13 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
         }
     }
 
-    private void Respond(PendingCall call, ReadOnlyMemory<byte> result)
+    private void Respond(PendingCall call, ReadOnlyMemory<byte> result, PeerAnswer? confirmation)
     {
         NoteWait(call);
-        SendFromAnyLoop(call.Token, result, call.Deadline);
+        SendFromAnyLoop(call.Token, result, call.Deadline, confirmation);
         foreach (RequestToken copy in call.Copies)
         {
-            SendFromAnyLoop(copy, result, call.Deadline);
+            SendFromAnyLoop(copy, result, call.Deadline, confirmation);
         }
     }
 
@@ -67,14 +68,17 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
         }
     }
 
-    public void SendFromAnyLoop(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline) =>
-        GroupLoop.TellNode((Sender: this, token, reply, deadline), static each => each.Sender.Send(each.token, each.reply, each.deadline));
+    public void SendFromAnyLoop(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline, PeerAnswer? confirmation = null) =>
+        GroupLoop.TellNode(
+            (Sender: this, token, reply, deadline, confirmation),
+            static each => each.Sender.Send(each.token, each.reply, each.deadline, each.confirmation));
 
-    private void Send(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline)
+    private void Send(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline, PeerAnswer? confirmation)
     {
         if (reply.Length < FlowControl.LargeBytes || node.Router.HasRoomForLargeAnswer(token))
         {
-            node.Router.Respond(token, new ClientResponse { Result = reply.Span }, proof: default);
+            ClientResponse response = confirmation is null ? new ClientResponse() : confirmation.ToResponse();
+            node.Router.Respond(token, response with { Result = reply.Span }, confirmation?.Proof ?? default);
         }
         else if (deadline <= node.Loop.Now || _waitingBytes >= MaxWaitingBytes)
         {
@@ -82,7 +86,7 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
         }
         else
         {
-            _waiting.Add((token, reply, deadline));
+            _waiting.Add((token, reply, deadline, confirmation));
             _waitingBytes += reply.Length;
             if (_waiting.Count == 1)
             {
@@ -94,6 +98,6 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
     public void TimerFired(TimerHandle timer, ulong tag)
     {
         (var waiting, _waiting, _waitingBytes) = (_waiting, [], 0);
-        waiting.ForEach(each => Send(each.Token, each.Reply, each.Deadline));
+        waiting.ForEach(each => Send(each.Token, each.Reply, each.Deadline, each.Confirmation));
     }
 }

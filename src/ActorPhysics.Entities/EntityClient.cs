@@ -1,5 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Crashes;
@@ -123,6 +125,18 @@ public sealed class EntityClient
 
         return new FailureList(allowed, report.MayHaveMoreFailures);
     }
+
+    /// <summary>
+    /// Reads the members and quorums with which a reply's certificate is verified. It asks every node, so keep the result for all replies of that
+    /// group and config epoch. See docs/entities-certificates.md.
+    /// </summary>
+    /// <param name="frontier">The reply's <see cref="Reply{T}.Frontier"/>.</param>
+    /// <returns>Null if no node that answers has that configuration, as after a change of the shard's members.</returns>
+    public async Task<GroupConfiguration?> ReadConfigurationAsync(Coordinate frontier, CancellationToken cancellation = default) =>
+        (await Caller.Client.StatusAsync(cancellation: cancellation).ConfigureAwait(false))
+            .SelectMany(node => node.Status?.Groups ?? [])
+            .Where(group => group.Group == frontier.Group && group.Configuration?.Epoch == frontier.ConfigEpoch)
+            .MaxBy(group => (group.IsConfigurationCommitted, group.LeaderEpoch))?.Configuration;
 
     /// <summary>A read of a misspelt type would find nothing. So a client without entity code asks a node about each name, once.</summary>
     /// <exception cref="EntityException">That node has no such type.</exception>

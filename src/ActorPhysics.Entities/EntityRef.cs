@@ -52,6 +52,19 @@ public sealed class EntityRef
         Track(RefusalOfAsync(SendAsync<object?>(request, idempotencyKey, cancellation)));
 
     /// <summary>
+    /// As <see cref="AskAsync{TReply}"/>, and also returns the call's place in its shard's log, with the commit certificate. A call without an entry
+    /// of its own, such as a read or a repeat, gets a read certificate instead. See docs/entities-certificates.md.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The handle belongs to a transaction.</exception>
+    public Task<Reply<TReply>> AskWithCertificateAsync<TReply>(
+        IRequest<TReply> request, string? idempotencyKey = null, CancellationToken cancellation = default) =>
+        CertifyAsync<TReply>(request, idempotencyKey, NewCertificate(), cancellation);
+
+    /// <summary>As <see cref="AskWithCertificateAsync{TReply}"/>, for any request. The result is null if the handler has no reply.</summary>
+    public Task<Reply<object?>> AskWithCertificateAsync(object request, string? idempotencyKey = null, CancellationToken cancellation = default) =>
+        CertifyAsync<object?>(request, idempotencyKey, NewCertificate(), cancellation);
+
+    /// <summary>
     /// Yields the items of a <see cref="DurableList{TItem}"/> from an index on, up to the length that it had when the reading began. It runs no
     /// handler, and loads a page at a time. Each page is a linearizable read. See docs/entities-collections.md.
     /// </summary>
@@ -113,7 +126,19 @@ public sealed class EntityRef
 
     private Task<T> Track<T>(Task<T> call) => _transaction is null ? call : _transaction.Calls.Track(call);
 
-    private async Task<TReply> SendAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
+    private CallCertificate NewCertificate() => _transaction is null
+        ? new CallCertificate(_entities.Caller, _key, _entities.Timeout)
+        : throw new InvalidOperationException("A call in a transaction has no certificate, because it commits only with the whole. Use AskAsync.");
+
+    private async Task<Reply<TReply>> CertifyAsync<TReply>(
+        object request, string? idempotencyKey, CallCertificate certificate, CancellationToken cancellation)
+    {
+        TReply result = await SendAsync<TReply>(request, idempotencyKey, cancellation, certificate).ConfigureAwait(false);
+        return await certificate.AttachToAsync(result, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<TReply> SendAsync<TReply>(
+        object request, string? idempotencyKey, CancellationToken cancellation, CallCertificate? certificate = null)
     {
         Handler handler = _type.HandlerOf(request);
         Message message = handler.Encode(request);
@@ -121,7 +146,8 @@ public sealed class EntityRef
         message.Context = MessageContexts.Capture();
         try
         {
-            return (TReply)(await BeginAsync(message, request, idempotencyKey, cancellation).ConfigureAwait(false)).Unwrap(handler.Reply)!;
+            CallReply reply = await BeginAsync(message, request, idempotencyKey, certificate, cancellation).ConfigureAwait(false);
+            return (TReply)reply.Unwrap(handler.Reply)!;
         }
         catch (Exception fault) when (span is not null)
         {
@@ -130,7 +156,8 @@ public sealed class EntityRef
         }
     }
 
-    private ValueTask<CallReply> BeginAsync(Message message, object request, string? idempotencyKey, CancellationToken cancellation)
+    private ValueTask<CallReply> BeginAsync(
+        Message message, object request, string? idempotencyKey, CallCertificate? certificate, CancellationToken cancellation)
     {
         if (_transaction is not null)
         {
@@ -142,17 +169,19 @@ public sealed class EntityRef
 
         RepeatableCode.RequireOutside();
         return idempotencyKey is null
-            ? _entities.Caller.CallAsync(_key, message, new Origin(), _entities.Timeout, cancellation)
-            : CallUnderKeyAsync(message, new RequestFingerprint(idempotencyKey, message.Name, request), cancellation);
+            ? _entities.Caller.CallAsync(_key, message, new Origin(), _entities.Timeout, cancellation, certificate)
+            : CallUnderKeyAsync(message, new RequestFingerprint(idempotencyKey, message.Name, request), certificate, cancellation);
     }
 
-    private async ValueTask<CallReply> CallUnderKeyAsync(Message message, RequestFingerprint fingerprint, CancellationToken cancellation)
+    private async ValueTask<CallReply> CallUnderKeyAsync(
+        Message message, RequestFingerprint fingerprint, CallCertificate? certificate, CancellationToken cancellation)
     {
         CallReply reply = await AttemptAsync(fingerprint.NewOrigin()).ConfigureAwait(false);
         return reply is { Kind: ReplyKind.Failed, Failure: (uint)EntityFailure.KeyReused } && fingerprint.EarlierOrigin() is { } earlier
             ? await AttemptAsync(earlier).ConfigureAwait(false)
             : reply;
 
-        ValueTask<CallReply> AttemptAsync(Origin origin) => _entities.Caller.CallAsync(_key, message, origin, _entities.Timeout, cancellation);
+        ValueTask<CallReply> AttemptAsync(Origin origin) =>
+            _entities.Caller.CallAsync(_key, message, origin, _entities.Timeout, cancellation, certificate);
     }
 }

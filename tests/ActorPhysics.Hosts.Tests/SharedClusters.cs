@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosts.Tests.Entities;
 
@@ -24,8 +25,14 @@ public sealed class SharedClusters : IAsyncLifetime
         // The cluster does not belong to the test that happens to need it first.
         using (ExecutionContext.SuppressFlow())
         {
-            return Task.Run(EntityCluster.New(host).StartAsync);
+            return Task.Run(EntityCluster.New(host, (_, machines) => Register(machines)).StartAsync);
         }
+    }
+
+    private static void Register(StateMachineRegistry machines)
+    {
+        machines.AddEntity<Wallet>("wallet");
+        machines.AddEntity<CallCertificateTests.Website>("website");
     }
 }
 

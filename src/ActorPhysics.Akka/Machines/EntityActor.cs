@@ -38,14 +38,25 @@ internal sealed class EntityActor<TEntity>(EntityClient entities, string? id) : 
         _ = _lastCalls[pair].PipeTo(Self, success: () => new Ended(pair));
     }
 
+    private static (object Request, string? Key, bool WantsCertificate) Unwrap(object message) => message switch
+    {
+        CertifiedRequest { Request: IdempotentRequest keyed } => (keyed.Request, keyed.Key, true),
+        IdempotentRequest { Request: CertifiedRequest certified } keyed => (certified.Request, keyed.Key, true),
+        CertifiedRequest certified => (certified.Request, null, true),
+        IdempotentRequest keyed => (keyed.Request, keyed.Key, false),
+        _ => (message, null, false),
+    };
+
     private async Task CallAsync(Task earlier, string? to, object message, IActorRef? asker, IActorRef self)
     {
         await earlier.ConfigureAwait(false);
-        (object request, string? key) = message is IdempotentRequest keyed ? (keyed.Request, keyed.Key) : (message, null);
+        (object request, string? key, bool wantsCertificate) = Unwrap(message);
         try
         {
             EntityRef entity = entities.Get<TEntity>(to ?? throw new EntityException(EntityFailure.InvalidRequest, $"Name the entity: send new {nameof(ShardingEnvelope)}(id, request)."));
-            object? reply = await entity.CallAsync<object?>(request, key, CancellationToken.None).ConfigureAwait(false);
+            object? reply = wantsCertificate
+                ? new CertifiedReply(await entity.AskWithCertificateAsync(request, key, CancellationToken.None).ConfigureAwait(false))
+                : await entity.CallAsync<object?>(request, key, CancellationToken.None).ConfigureAwait(false);
 
             // Akka cannot send null.
             asker?.Tell(reply ?? new Status.Success(null), self);

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
@@ -20,7 +21,8 @@ namespace ActorPhysics.Akka.Messages;
 
 /// <summary>
 /// Protocol Buffers for everything of this library that leaves a process or enters the journal. The manifest names the message and its version; no type
-/// name travels, and nothing is read that is not listed here.
+/// name travels, and nothing is read that is not listed here. Only the result in a <see cref="CertifiedReply"/> goes through the serializer that
+/// the application has bound to it, as it does when it travels alone.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
@@ -28,13 +30,16 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
     /// <summary>Part of the journal's format: never to be changed.</summary>
     internal const int Id = 4711;
 
+    private const string CertifiedManifest = "certified.1";
+
     public override int Identifier => Id;
 
     public override string Manifest(object o) => ManifestOf(o);
 
-    public override byte[] ToBinary(object obj) => Serialize(obj);
+    public override byte[] ToBinary(object obj) => obj is CertifiedReply certified ? Encode(certified.Reply).ToByteArray() : Serialize(obj);
 
-    public override object FromBinary(byte[] bytes, string manifest) => Deserialize(bytes, manifest);
+    public override object FromBinary(byte[] bytes, string manifest) =>
+        manifest == CertifiedManifest ? Read(Protos.CertifiedReply.Parser, bytes, CertifiedReplyOf) : Deserialize(bytes, manifest);
 
     internal static string ManifestOf(object o) => o switch
     {
@@ -52,6 +57,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         OutboxRead => "read-outbox.1",
         SpaceOperation => "space.1",
         OperationReply => "reply.1",
+        CertifiedReply => CertifiedManifest,
         AskReplica => "ask-replica.1",
         ReplicaPicture => "replica.1",
         AskReplicas => "ask-replicas.1",
@@ -372,6 +378,27 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
             Proof = Wrap(reply.Proof),
             MayHaveTakenEffect = reply.MayHaveTakenEffect,
         };
+    }
+
+    private Protos.CertifiedReply Encode(Client.Reply<object?> reply) => new()
+    {
+        Result = reply.Result is null ? null : new PayloadCodec(system).Serialize(reply.Result),
+        Certificate = Encode(new OperationReply(ResponseOutcome.Ok, MayHaveTakenEffect: true)
+        {
+            Coordinate = reply.Coordinate,
+            Ordinal = reply.Ordinal,
+            Frontier = reply.Frontier,
+            Level = reply.Level,
+            Proof = reply.EncodedProof,
+            KnownLagEntries = reply.KnownLagEntries,
+        }),
+    };
+
+    private CertifiedReply CertifiedReplyOf(Protos.CertifiedReply message)
+    {
+        object? result = message.Result is null ? null : new PayloadCodec(system).Deserialize(message.Result);
+        OperationReply reply = ReplyOf(message.Certificate);
+        return new CertifiedReply(new(result, reply.Coordinate, reply.Ordinal, reply.Frontier, reply.Level, reply.Proof, reply.KnownLagEntries));
     }
 
     private static OperationReply ReplyOf(Protos.OperationReply reply) => ClientResponse.TryRead(reply.Response.Span, out ClientResponse response)

@@ -67,14 +67,18 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     public TimeSpan AllowBreakpoints(TimeSpan limit) => IsDebugged ? Debugging.Extend(limit) : limit;
 
     /// <param name="origin">With the idempotency key, if there is one.</param>
-    public ValueTask<CallReply> CallAsync(ByteString key, Message message, Origin origin, TimeSpan timeout, CancellationToken cancellation) =>
-        CallAsync(new EntityCall { Key = key, Origin = origin, Message = message }, timeout, cancellation);
+    public ValueTask<CallReply> CallAsync(
+        ByteString key, Message message, Origin origin, TimeSpan timeout, CancellationToken cancellation, CallCertificate? certificate = null) =>
+        CallAsync(new EntityCall { Key = key, Origin = origin, Message = message }, timeout, cancellation, certificate);
 
     /// <param name="call">With a message and an origin.</param>
-    public async ValueTask<CallReply> CallAsync(EntityCall call, TimeSpan timeout, CancellationToken cancellation)
+    /// <param name="certificate">Receives the call's certificate. Null asks for none.</param>
+    public async ValueTask<CallReply> CallAsync(
+        EntityCall call, TimeSpan timeout, CancellationToken cancellation, CallCertificate? certificate = null)
     {
         var deadline = new TimeLimit(Clock, timeout);
         (ByteString key, Message message, Origin origin) = (call.Key, call.Message, call.Origin);
+        call.WantsCertificate = certificate is not null;
         KeyOwner.Claim(origin);
         OpenCall open = _open.Add(key);
         try
@@ -91,6 +95,10 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
                 try
                 {
                     response = await SendAsync(call, deadline.Remaining, cancellation).ConfigureAwait(false);
+                }
+                catch (RequestException failure) when (CallCertificate.StopAsking(call, failure))
+                {
+                    continue;
                 }
                 catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && message.DropMereTrace())
                 {
@@ -110,6 +118,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
                 else if (reply.IsRecorded || !call.MustRecord)
                 {
                     EffectWatch.Note(reply);
+                    certificate?.Take(response, reply);
                     return reply;
                 }
             }

@@ -57,7 +57,7 @@ internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunna
         {
             _others.Applied(request, outcome, frontier, proof);
         }
-        else if (End(request, new PeerAnswer(ResponseOutcomes.Of(outcome.Status), outcome.Result.ToArray(), "")) is { } since)
+        else if (End(request, PeerAnswer.Of(ResponseOutcomes.Answer(default, outcome, frontier), proof)) is { } since)
         {
             TimeSpan took = group.Loop.Now.Since(since);
             GroupLoop.TellNode((group, took), static write => write.group.Node.Writes.Record(write.took, write.group.Traffic));
@@ -79,7 +79,7 @@ internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunna
             return;
         }
 
-        End(request, new PeerAnswer(ResponseOutcomes.Of(outcome), answer.ToArray(), ""));
+        End(request, PeerAnswer.Of(ResponseOutcomes.Answer(default, outcome, answer, level, frontier, knownLagEntries), proof));
     }
 
     public void Refused(RequestToken request, Refusal refusal, LeaderHint leader, string? detail)

@@ -52,6 +52,7 @@ public sealed class PhysicsSerializerTests : IDisposable
             new ReplicaPicture(
                 new NodeId(1), new GroupId(2), new ReplicaId(3), 4, Protocol.Line.LineRole.Leader, new LeaderEpoch(5), new NodeId(1),
                 new Coordinate(new GroupId(2), new ConfigEpoch(1), new LeaderEpoch(5), new LogIndex(6)), new Actors.StateMachines.StateDigest(7), "why"),
+            new CertifiedReply(new("result", default, default, default, ConsistencyLevel.StrongRead, Proof, KnownLagEntries: 0)),
             new AskReplicas(),
             new ReplicaPictures([]),
             new IncarnationBegan(7, "a system"),

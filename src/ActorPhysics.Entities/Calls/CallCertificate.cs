@@ -1,0 +1,60 @@
+using ActorPhysics.Client;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Calls;
+
+/// <summary>
+/// Gets the certificate of one call. Invariant: a reply names an entry only if that entry committed the call's outcome, or checked what it read.
+/// See docs/entities-certificates.md.
+/// </summary>
+internal sealed class CallCertificate(EntityCaller caller, ByteString key, TimeSpan timeout)
+{
+    private readonly TimeLimit _deadline = new(caller.Clock, timeout);
+    private Reply<ReadOnlyMemory<byte>> _response;
+    private bool _isRecorded;
+
+    /// <summary>A leader of release 0.5.0 refuses a call that asks for a certificate.</summary>
+    /// <returns>Whether that may be the cause of the failure. The call then no longer asks, and is to be sent again.</returns>
+    public static bool StopAsking(EntityCall call, RequestException failure)
+    {
+        bool isRefused = failure
+            is RequestRefusedException { Outcome: ResponseOutcome.BadRequest } or OutcomeUnknownException { Cause: UnknownCause.LaterRefusal };
+        if (!call.WantsCertificate || !isRefused)
+        {
+            return false;
+        }
+
+        call.WantsCertificate = false;
+        call.MustRecord |= failure.MayHaveTakenEffect;
+        return true;
+    }
+
+    public void Take(Reply<ReadOnlyMemory<byte>> response, CallReply reply)
+    {
+        _response = response;
+        _isRecorded = reply.IsRecorded;
+    }
+
+    /// <summary>A later read vouches for an outcome that is stored. It says nothing about the state that a handler has only read.</summary>
+    public async Task<Reply<T>> AttachToAsync<T>(T result, CancellationToken cancellation)
+    {
+        if (!_response.EncodedProof.IsEmpty || !_isRecorded)
+        {
+            return _response.With(result);
+        }
+
+        try
+        {
+            // This is the smallest read of the entity's key. Like any other, it waits for a prepared transaction, and follows the key if it moves.
+            var read = new EntityRequest { Key = key, Receipt = ByteString.Empty };
+            return (await caller.AskShardAsync(read, _deadline.Remaining, cancellation).ConfigureAwait(false)).With(result);
+        }
+        catch (Exception fault) when (fault is RequestException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The read's exception would tell the caller that the call had no effect.
+            return _response.With(result);
+        }
+    }
+}
