@@ -52,7 +52,8 @@ public sealed class TemplateTests
     {
         Compilation orders = ExampleTests.EmptyProject
             .WithOptions(ExampleTests.EmptyProject.Options.WithOutputKind(OutputKind.DynamicallyLinkedLibrary))
-            .AddSyntaxTrees(ExampleTests.Parse(Pages.Read("tests/ActorPhysics.Peers/TemplateOrders/Orders.cs")));
+            .AddSyntaxTrees(ExampleTests.Parse(Pages.Read("tests/ActorPhysics.Peers/TemplateOrders/Orders.cs")))
+            .AddSyntaxTrees(ExampleTests.Parse(Pages.Read("tests/ActorPhysics.Peers/TemplateOrders/Checkouts.cs")));
         Assert.DoesNotContain(orders.GetDiagnostics(), found => found.Severity == DiagnosticSeverity.Error);
     }
 

@@ -10,7 +10,7 @@
 # Prints medians with their spread and the ratio to etcd; writes comparison.json and comparison.svg. Installs what is missing from Debian's packages
 # (so it runs as root), listens on loopback only, and deletes its data. Twenty minutes with the defaults; on a machine that is not quiet for so long,
 # runs with the same --work add their rounds to those before (--built: nothing is built again).
-# "compare.sh service" measures a bank behind HTTP beside Orleans and Restate instead; see "compare.sh service --help".
+# "compare.sh service" measures a bank behind HTTP beside Orleans, Restate and Temporal instead; see "compare.sh service --help".
 # "compare.sh size" measures entities with gigabytes of data; see "compare.sh size --help".
 # "compare.sh trouble" measures surges, sick nodes and crashes; see "compare.sh trouble --help".
 set -euo pipefail

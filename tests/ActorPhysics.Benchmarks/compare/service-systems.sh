@@ -34,12 +34,22 @@ publish_template() { dotnet publish "$builds/$1" --os linux --self-contained -o 
 build_orders() { # name, options of the template
   create_template "$@"
   cp "$sources"/TemplateOrders/*.cs "$builds/$1"
-  replace "$builds/$1/Program.cs" 'AddEntity<Account>("account")' 'AddEntity<Account>("account").AddEntity<Order>("order")'
-  replace "$builds/$1/Program.cs" 'app.MapPost("/deposits"' 'Order.Map(app); app.MapPost("/deposits"'
+  replace "$builds/$1/Program.cs" 'AddEntity<Account>("account")' \
+    'AddEntity<Account>("account").AddEntity<Order>("order"); Checkout.Register(physics)'
+  replace "$builds/$1/Program.cs" 'app.MapPost("/deposits"' 'Order.Map(app); Checkout.Map(app); app.MapPost("/deposits"'
   publish_template "$1"
 }
 build_entity() { build_orders entity; }
 build_entity-sqlite() { build_orders entity-sqlite --store sqlite; }
+# The template and the libraries of the commit BASE, with this checkout's orders.
+build_entity-base() {
+  local earlier
+  earlier=$repository/artifacts/paired/$(git -C "$repository" rev-parse --short "$BASE^{commit}")
+  mkdir -p "$earlier"
+  [ -e "$earlier/ActorPhysics.sln" ] || git -C "$repository" archive "$BASE" | tar -x -C "$earlier"
+  rm -rf "$builds/entity-base" # It may hold newer files of another commit, which a build would keep.
+  repository=$earlier build_orders entity-base
+}
 build_machine() {
   create_template machine --machine
   cp "$sources"/TemplateBank/*.cs "$builds/machine"
@@ -48,6 +58,7 @@ build_machine() {
   publish_template machine
 }
 build_orleans() { build_release tests/ActorPhysics.Peers; }
+build_temporal() { build_orleans; }
 build_restate() {
   mkdir -p "$builds/restate"
   cp "$sources"/RestateBank/* "$builds/restate"
@@ -75,16 +86,20 @@ start_template() {
 }
 start_machine() { start_template machine; }
 start_entity() { start_template entity; }
+start_entity-base() { start_template entity-base; }
 start_entity-sqlite() { start_template entity-sqlite; }
+
+# With the template's settings of the runtime. Variables give their numbers in hexadecimal.
+launch_peer() { # name, 1 for the server collector, arguments
+  launch "$1" DOTNET_gcServer="$2" DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=12c \
+    "$(release tests/ActorPhysics.Peers ActorPhysics.Peers)" "${@:3}"
+}
 
 start_orleans() {
   local i
   start_postgres_servers
   for i in 1 2 3; do
-    # The template's settings of the runtime. Variables give their numbers in hexadecimal.
-    launch n$i DOTNET_gcServer="${ORLEANS_SERVER_GC:-1}" DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=12c \
-      "$(release tests/ActorPhysics.Peers ActorPhysics.Peers)" \
-      silo $i http://127.0.0.1:510$i "Host=$PGHOST;Port=$PGPORT;Username=$PGUSER"
+    launch_peer n$i "${ORLEANS_SERVER_GC:-1}" silo $i http://127.0.0.1:510$i "Host=$PGHOST;Port=$PGPORT;Username=$PGUSER"
     await_http http://127.0.0.1:510$i/accounts/probe
   done
 }
@@ -100,4 +115,16 @@ start_restate() {
   launch handlers NODE_ENV=production RESTATE_LOGGING=WARN node "$builds/restate/bank.mjs"
   await_http http://127.0.0.1:9071/deployments --json '{"uri":"http://127.0.0.1:9080"}'
   for i in 1 2 3; do await_http http://127.0.0.1:510$i/accounts/probe/read; done
+}
+
+# No rate limit holds Temporal back, and its one worker needs only one partition of the task queue. SQLite fsyncs its log at each commit.
+start_temporal() {
+  local settings=(
+    {frontend,history,matching}.{rps,persistenceMaxQPS}=1000000 frontend.namespaceRPS=1000000 matching.numTaskqueue{Read,Write}Partitions=1
+    system.enable{EagerWorkflowStart,ActivityEagerExecution}=true frontend.enableServerVersionCheck=false)
+  launch server TEMPORAL_VERSION_CHECK_DISABLED=1 GOGC=400 temporal server start-dev --headless --ip 127.0.0.1 --port 7233 --http-port 7243 \
+    --db-filename temporal.db --sqlite-pragma={journal_mode=WAL,synchronous=FULL,cache_size=-262144} "${settings[@]/#/--dynamic-config-value=}"
+  await_http http://127.0.0.1:7243/api/v1/namespaces/default
+  launch_peer worker 0 worker http://127.0.0.1:5101 127.0.0.1:7233
+  await_http http://127.0.0.1:5101/checkouts/probe/run --request POST
 }

@@ -1,39 +1,47 @@
 #!/usr/bin/env bash
-# compare.sh service: a bank and orders behind HTTP on three nodes of each system, in turn. Prints Markdown tables. Variables, with their defaults:
-#   SYSTEMS="entity entity-sqlite machine machine-fastest orleans restate"    There is also entity-fastest.
+# compare.sh service: a bank and orders behind HTTP on each system, in turn. Prints Markdown tables. Variables, with their defaults:
+#   SYSTEMS="entity entity-sqlite machine machine-fastest orleans restate temporal"
+#                          There are also entity-fastest, and entity-base, which is built from the commit BASE.
+#                          A system can be kept to some operations, as in restate:processes,deposits.
 #   LOADS                  Operations and their numbers of clients, such as "deposits:1 changes-50:64". By default all that a system has:
-#                          deposits, balances, transfers, hot-transfers; changes-N and totals-N for orders of 1, 50 or 500 lines; last, watched-1.
-#                          cold-deposits takes the first 30 s after the start.
+#                          deposits, balances, transfers, hot-transfers; changes-N and totals-N for orders of 1, 50 or 500 lines;
+#                          sends-1, a change that sends a message; processes; last, watched-1. cold-deposits takes the first 30 s after the start.
 #   ROUNDS=3 SECS=6 ACCOUNTS=10000 ORDERS=1000 WATCHES=20000
-#   WARMUP=30              Seconds with 64 clients for the first operation. Each other one gets a third of that.
+#   WARMUP=30              Seconds with 64 clients for the first operation. Each other one gets a third of that, and processes always two thirds.
+#                          cold-deposits counts as the first warm-up.
 #   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
 #   ORLEANS_SERVER_GC=1    The server collector, with which Orleans is faster; 0 is the workstation collector.
-# Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, and Node.js 22 for Restate. The data lies in TMPDIR, and is kept after a failure.
+# Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, Node.js 22 for Restate, and the program temporal for Temporal.
+# The data lies in TMPDIR, and is kept after a failure.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/cluster.sh"
 . "$here/postgres.sh"
 . "$here/service-systems.sh"
-: "${SYSTEMS:=entity entity-sqlite machine machine-fastest orleans restate}"
-: "${LOADS:=cold-deposits:64 deposits:1 $(echo {deposits,balances,transfers,hot-transfers,{changes,totals}-{1,50,500},watched-1}:64)}"
+: "${SYSTEMS:=entity entity-sqlite machine machine-fastest orleans restate temporal}"
+: "${LOADS:=cold-deposits:64 deposits:1 $(echo {deposits,balances,{,hot-}transfers,{changes,totals}-{1,50,500},sends-1,processes,watched-1}:64)}"
 : "${ROUNDS:=3}" "${SECS:=6}" "${ACCOUNTS:=10000}" "${ORDERS:=1000}" "${WATCHES:=20000}" "${WARMUP:=30}" "${BUILD:=yes}"
-builds=$repository/artifacts/service url=http://127.0.0.1:5101 opening_cents=1000000
+builds=$repository/artifacts/service url=http://127.0.0.1:5101 opening_cents=1000000 seed=$RANDOM
 results=$builds/results.jsonl
 
-refuse() { tell "$*"; sed -n '2,11s/^# //p' "$0" >&2; exit 2; }
+refuse() { tell "$*"; sed -n '2,/^set /s/^# //p' "$0" >&2; exit 2; }
 check_input() {
   local word tools=(wrk jq curl ip unshare)
-  for word in $SYSTEMS; do [[ $word =~ ^((machine|entity)(-fastest)?|entity-sqlite|orleans|restate)$ ]] || refuse "unknown system: $word"; done
-  for word in $LOADS; do
-    [[ $word =~ ^((cold-)?deposits|balances|(hot-)?transfers|(changes|totals)-(1|50|500)|watched-1):[1-9][0-9]*$ ]] || refuse "unknown load: $word"
-  done
+  local operation='((cold-)?deposits|balances|(hot-)?transfers|(changes|totals)-(1|50|500)|(sends|watched)-1|processes)'
+  local system='((machine|entity)(-fastest)?|entity-(sqlite|base)|orleans|restate|temporal)'
+  for word in $SYSTEMS; do [[ $word =~ ^$system(:$operation(,$operation)*)?$ ]] || refuse "unknown system: $word"; done
+  for word in $LOADS; do [[ $word =~ ^$operation:[1-9][0-9]*$ ]] || refuse "unknown load: $word"; done
   for word in ROUNDS SECS ACCOUNTS ORDERS WATCHES WARMUP; do [[ ${!word} =~ ^[1-9][0-9]*$ ]] || refuse "$word must be a positive whole number"; done
   [ "$ACCOUNTS" -gt 1 ] || refuse "a transfer needs two accounts"
   [[ $BUILD =~ ^(yes|no|only)$ ]] || refuse "BUILD must be yes, no or only"
+  if [[ $SYSTEMS == *entity-base* && $BUILD != no ]]; then
+    git -C "$repository" cat-file -e "${BASE:-}^{commit}" 2> /dev/null || refuse "entity-base needs a commit in BASE"
+  fi
   [ "$BUILD" != only ] || return 0
   [ "$(id -u)" = 0 ] || refuse "a network namespace needs root"
   [[ $SYSTEMS != *orleans* ]] || tools+=("$postgres_bin/postgres")
   [[ $SYSTEMS != *restate* ]] || tools+=(node npm)
+  [[ $SYSTEMS != *temporal* ]] || tools+=(temporal)
   for word in "${tools[@]}"; do command -v "$word" > /dev/null || refuse "$word is missing"; done
   [[ $SYSTEMS != *restate* ]] || node -e 'process.exitCode = +(parseInt(process.versions.node) < 22)' || refuse "Node.js $(node --version) is too old"
 }
@@ -49,14 +57,18 @@ counters() {
 
 # Appends a line to the cluster's list of loads, which the audit reads.
 load() { # operation clients seconds
-  local before result keys=$ACCOUNTS
+  local before result keys=$ACCOUNTS limit=$3 delivery=0
   [[ $1 != *-[0-9]* ]] || keys=$ORDERS
+  [ "$1" != processes ] || limit=$(($3 + 60)) # That load ends itself.
+  seed=$((seed + 1))
   before=$(counters)
-  result=$(wrk --threads 1 --connections "$2" --duration "$3" --timeout 60 --script "$here/service.lua" $url -- "$system" "$1" "$keys" $RANDOM | tail -n 1)
+  result=$(wrk --threads 1 --connections "$2" --duration "$limit" --timeout 60 --script "$here/service.lua" $url \
+    -- "$system" "$1" "$keys" $seed "$3" | tail -n 1)
+  [[ $1 != sends-* ]] || delivery=$(http --max-time 300 --write-out '%{time_total}' $url/delivered)
   jq -c --argjson before "$before" --argjson after "$(counters)" "
     def each(i): (\$after[i] - \$before[i]) / ([.acknowledged, 1] | max);
-    {system: \"$system\", round: $round, operation: \"$1\", clients: $2, perSecond: (.acknowledged / .seconds),
-     cpuUs: each(0), switches: each(1), diskBytes: each(2)} + ." <<< "$result" >> "$data/loads.jsonl"
+    {system: \"$system\", round: $round, operation: \"$1\", clients: $2, perSecond: (.acknowledged / (.seconds + $delivery)),
+     deliverySeconds: $delivery, cpuUs: each(0), switches: each(1), diskBytes: each(2)} + ." <<< "$result" >> "$data/loads.jsonl"
 }
 
 measure() { # operation:clients seconds
@@ -64,12 +76,19 @@ measure() { # operation:clients seconds
   tail -n 1 "$data/loads.jsonl" | tee -a "$data/measured.jsonl" >&2
 }
 
-# Only entities and Orleans have orders, and only entities have watches.
-loads_of_system() {
+has_operation() { # operation
+  case $system/$1 in
+    entity* | restate/processes | temporal/processes) ;;
+    temporal/* | */processes | */sends-* | */watched-*) false ;;
+    orleans/*) ;;
+    */*-[0-9]*) false ;;
+  esac
+}
+loads_of_system() { # system[:operations]
   local one
   for one in $LOADS; do
-    case $system/$one in entity*) ;; */watched*) continue ;; orleans/*) ;; */*-[0-9]*) continue ;; esac
-    echo "$one"
+    [[ $1 != *:* || ,${1#*:}, == *,${one%:*},* ]] || continue
+    if has_operation "${one%:*}"; then echo "$one"; fi
   done
 }
 
@@ -98,12 +117,19 @@ audit_deposits() {
   ((least <= total && total <= most)) || { tell "the deposits do not add up"; exit 1; }
 }
 # Each order got its first item when it was created. An item costs 250 cents.
-audit_orders() { # lines
+create_orders() { http --parallel --fail-early --request POST "$url/orders/$1" > /dev/null; } # path with a range
+audit_orders() { # path with a range, pattern of operations
   local items cents least most
-  read -r items cents < <(http --parallel --fail-early "$url/orders/$1/[1-$ORDERS]" | jq -rs '"\(map(.items) | add) \(map(.cents) | add)"')
-  least=$((ORDERS + $(count "(changes|watched)-$1\$" acknowledged))) most=$((ORDERS + $(count "(changes|watched)-$1\$" sent)))
-  tell "$system: the orders of $1 lines hold $items items; $least were acknowledged and $most sent"
+  read -r items cents < <(http --parallel --fail-early "$url/orders/$1" | jq -rs '"\(map(.items) | add) \(map(.cents) | add)"')
+  least=$((ORDERS + $(count "$2" acknowledged))) most=$((ORDERS + $(count "$2" sent)))
+  tell "$system: the orders $1 hold $items items; $least were acknowledged and $most sent"
   ((least <= items && items <= most && cents == 250 * items)) || { tell "the orders do not add up"; exit 1; }
+}
+audit_processes() {
+  local finished receipts
+  finished=$(count processes acknowledged) receipts=$(count processes receipts)
+  tell "$system: $finished processes finished, and $receipts returned the replies of their three calls"
+  ((finished > 0 && receipts == finished)) || { tell "the processes do not add up"; exit 1; }
 }
 # The accounts are not read at one moment, so a transfer that is still in flight can spoil a pass.
 audit_transfers() {
@@ -119,10 +145,23 @@ audit_transfers() {
   exit 1
 }
 
+# All warm-ups come first, or the first load would be measured on colder code than the others. Orders of all sizes run the same code.
+warm_up() { # loads
+  local operation third=$(((WARMUP + 2) / 3)) seconds=$WARMUP
+  [[ $1 != *cold-* ]] || seconds=$third
+  for operation in $(sed -E '/^cold-/d; s/:.*//; s/watched/changes/' <<< "$1" | awk -F - '!seen[$1]++'); do
+    [[ $operation != deposits || $1 != *cold-* ]] || continue
+    [ "$operation" != processes ] || seconds=$((2 * third))
+    load "$operation" 64 "$seconds"
+    seconds=$third
+  done
+}
+await_requests_in_flight() { sleep "$(jq -s '[last.longestMs / 1000, 1] | min' "$data/loads.jsonl")"; }
+
 stop_all() { stop; [ ! -d "$work/pg" ] || stop_postgres; }
-run() {
-  local one operation lines loads sizes seconds=$WARMUP
-  loads=$(loads_of_system)
+run() { # system[:operations]
+  local one lines loads sizes system=${1%:*} copies="1/[1-$ORDERS]-copy" began=$SECONDS
+  loads=$(loads_of_system "$1")
   [ -n "$loads" ] || return 0
   sizes=$(sed -nE 's/^[a-z]+-([0-9]+):.*/\1/p' <<< "$loads" | sort -un)
   mkdir "$data"
@@ -130,24 +169,24 @@ run() {
   tell "$system, round $round: processes ${pids[*]}"
   for one in $loads; do [[ $one != cold-* ]] || measure "$one" 30; done
   [[ $loads != *transfers* ]] || fund_transfers
-  for lines in $sizes; do http --parallel --fail-early --request POST "$url/orders/$lines/[1-$ORDERS]" > /dev/null; done
-  # All warm-ups come first, or the first load would be measured on colder code than the others. Orders of all sizes run the same code.
-  for operation in $(sed -E '/^cold-/d; s/:.*//; s/watched/changes/' <<< "$loads" | awk -F - '!seen[$1]++'); do
-    load "$operation" 64 "$seconds"
-    seconds=$(((WARMUP + 2) / 3))
-  done
+  for lines in $sizes; do create_orders "$lines/[1-$ORDERS]"; done
+  [[ $loads != *sends* ]] || create_orders "$copies"
+  warm_up "$loads"
   for one in $loads; do
     [[ $one != cold-* ]] || continue
     [[ $one != watched-* ]] || http --max-time 300 --request POST "$url/watches/$WATCHES"
-    sleep 1 # for the requests that the last load left in flight
+    await_requests_in_flight
     measure "$one" "$SECS"
+    [[ $one != sends-* ]] || audit_orders "$copies" sends # At once, so that it misses any message that is still on its way.
   done
   [[ $loads != *deposits* ]] || audit_deposits
   [[ $loads != *transfers* ]] || audit_transfers
-  for lines in $sizes; do audit_orders "$lines"; done
+  for lines in $sizes; do audit_orders "$lines/[1-$ORDERS]" "(changes|sends|watched)-$lines\$"; done
+  [[ $loads != *processes* ]] || audit_processes
   cat "$data/measured.jsonl" >> "$results"
   stop_all
   rm -rf "$data"
+  tell "$system, round $round: took $((SECONDS - began)) s"
 }
 
 # Restate looks for updates. So after the builds the script starts again, in a network namespace with only loopback.
@@ -155,7 +194,7 @@ if [ "$*" != --isolated ]; then
   [ $# = 0 ] || refuse "this takes variables, not arguments"
   check_input
   mkdir -p "$builds"
-  [ "$BUILD" = no ] || for name in $(printf '%s\n' ${SYSTEMS//-fastest/} | sort -u); do tell "building $name"; "build_$name"; done
+  [ "$BUILD" = no ] || for name in $(printf '%s\n' ${SYSTEMS//-fastest/} | cut -d : -f 1 | sort -u); do tell "building $name"; "build_$name"; done
   [ "$BUILD" != only ] || exit 0
   exec unshare --net "$here/service.sh" --isolated
 fi
@@ -168,7 +207,7 @@ cd "$work"
 trap 'stop_all; rmdir "$work" 2> /dev/null || tell "logs and data: $data"' EXIT
 : > "$results"
 for round in $(seq "$ROUNDS"); do
-  for system in $SYSTEMS; do run; done
+  for name in $SYSTEMS; do run "$name"; done
 done
 jq -rsf "$here/service-table.jq" "$results"
 tell "every single run: $results"

@@ -1,5 +1,6 @@
-// The bank on Restate: one virtual object for each account.
-import { handlers, object, serve, service, TerminalError } from "@restatedev/restate-sdk";
+// The bank on Restate: one virtual object for each account. There is also the process of TemplateOrders, as a workflow.
+import { createServer } from "node:http2";
+import { createEndpointHandler, handlers, object, service, TerminalError, workflow } from "@restatedev/restate-sdk";
 
 async function read(ctx) {
   return { cents: (await ctx.get("balance")) ?? 0 };
@@ -22,4 +23,13 @@ async function run(ctx, transfer) {
   return left;
 }
 
-await serve({ services: [accounts, service({ name: "transfers", handlers: { run } })], port: 9080 });
+async function checkout(ctx) {
+  const stamp = (receipt, action) => ctx.run(action, () => `${receipt} ${action}`);
+  const reserved = await stamp(ctx.key, "reserved");
+  const charged = await stamp(reserved, "charged");
+  return await stamp(charged, "shipped");
+}
+
+const transfers = service({ name: "transfers", handlers: { run } });
+const checkouts = workflow({ name: "checkouts", handlers: { run: checkout } });
+createServer(createEndpointHandler({ services: [accounts, transfers, checkouts] })).listen(9080, "127.0.0.1");

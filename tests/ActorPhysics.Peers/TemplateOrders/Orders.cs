@@ -1,6 +1,10 @@
+using ActorPhysics.Akka;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Entities;
+using Akka.Actor;
 
 public sealed record AddOne(int Lines) : IRequest<OrderSummary>;
+public sealed record AddAndSend(int Lines) : IRequest<OrderSummary>;
 public sealed record Summarize : IRequest<OrderSummary>;
 public sealed record OrderSummary(long Items, long Cents);
 
@@ -27,6 +31,9 @@ public sealed class Order : Entity<OrderState>
             entities.Get<Order>($"{lines}-{id}").AskAsync(new AddOne(lines)));
         app.MapGet("/orders/{lines}/{id}", (int lines, string id, EntityClient entities) =>
             entities.Get<Order>($"{lines}-{id}").AskAsync(new Summarize()));
+        app.MapPost("/orders/{lines}/{id}/send", (int lines, string id, EntityClient entities) =>
+            entities.Get<Order>($"{lines}-{id}").AskAsync(new AddAndSend(lines)));
+        app.MapGet("/delivered", WaitForDeliveryAsync);
         app.MapPost("/watches/{count}", (int count, EntityClient entities) =>
             Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 64 }, (id, _) => BeginWatchAsync(entities, $"idle-{id}")));
     }
@@ -42,7 +49,22 @@ public sealed class Order : Entity<OrderState>
         return new OrderSummary(++State.Items, Cents: 0);
     }
 
+    public OrderSummary Handle(AddAndSend add)
+    {
+        var change = new AddOne(add.Lines);
+        Send<Order>($"{Id}-copy", change);
+        return Handle(change);
+    }
+
     public OrderSummary Handle(Summarize _) => new(State.Items, State.Lines.Sum(line => line.Items * line.CentsEach));
+
+    private static async Task WaitForDeliveryAsync(ActorSystem system, CancellationToken cancellation)
+    {
+        while ((await OutboxClient.ReadAllAsync(system.GetActorPhysics().Client, most: 0, cancellation)).Values.Any(page => page.PendingCount > 0))
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), cancellation);
+        }
+    }
 
     /// <summary>The watch goes on for good, as that of an open page does.</summary>
     private static async ValueTask BeginWatchAsync(EntityClient entities, string id)
