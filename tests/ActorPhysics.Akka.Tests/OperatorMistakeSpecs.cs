@@ -102,9 +102,21 @@ public sealed class OperatorMistakeSpecs
 
     private static void Copy(string from, string to)
     {
-        using var source = new SqliteConnection($"{Quoted.DataSource(from)};Pooling=false");
-        using var target = new SqliteConnection($"{Quoted.DataSource(to)};Pooling=false");
-        source.Open();
+        using SqliteConnection source = OpenPatiently(from);
+        using SqliteConnection target = OpenPatiently(to);
         source.BackupDatabase(target);
+    }
+
+    /// <summary>
+    /// A pooled connection of a killed node closes at any time, and locks the file for its checkpoint. Commands wait for that, but a backup
+    /// does so only with a busy handler.
+    /// </summary>
+    private static SqliteConnection OpenPatiently(string database)
+    {
+        var connection = new SqliteConnection($"{Quoted.DataSource(database)};Pooling=false");
+        connection.Open();
+        using var command = new SqliteCommand("pragma busy_timeout = 120000", connection);
+        command.ExecuteNonQuery();
+        return connection;
     }
 }
