@@ -47,8 +47,10 @@ internal sealed class CallCertificate(EntityCaller caller, ByteString key, TimeS
 
         try
         {
-            // This is the smallest read of the entity's key. Like any other, it waits for a prepared transaction, and follows the key if it moves.
+            // A unique value commits in a transaction, whose decision may still be on its way. A read of the key waits for that, but keeps the
+            // frontier from before its wait. So only the second read's frontier is sure to cover the decision.
             var read = new EntityRequest { Key = key, Receipt = ByteString.Empty };
+            await caller.AskShardAsync(read, _deadline.Remaining, cancellation).ConfigureAwait(false);
             return (await caller.AskShardAsync(read, _deadline.Remaining, cancellation).ConfigureAwait(false)).With(result);
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException or ObjectDisposedException)
