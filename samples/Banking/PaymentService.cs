@@ -27,13 +27,7 @@ internal static class PaymentService
     public static async Task<int> RunAsync(int port, string database)
     {
         using var store = new SqliteReceiptStore(database);
-        await store.PrepareAsync(CancellationToken.None);
-        await using (IReceiptTransaction first = await store.BeginAsync("", "", CancellationToken.None))
-        {
-            await using DbCommand create = Command(first, "CREATE TABLE IF NOT EXISTS payouts (reference TEXT NOT NULL, account TEXT NOT NULL, cents INTEGER NOT NULL)");
-            await create.ExecuteNonQueryAsync();
-            await first.CommitAsync(CancellationToken.None);
-        }
+        await PrepareAsync(store);
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(WithoutErrorPages);
         builder.Logging.ClearProviders();
@@ -51,6 +45,26 @@ internal static class PaymentService
         service.MapGet("/counts", context => context.Response.WriteAsJsonAsync(new PaymentCounts(repeated, refused), context.RequestAborted));
         await service.RunAsync();
         return 0;
+    }
+
+    public static async Task PrepareAsync(SqliteReceiptStore store)
+    {
+        await store.PrepareAsync(CancellationToken.None);
+        await using IReceiptTransaction transaction = await store.BeginAsync("", "", CancellationToken.None);
+        await using DbCommand create =
+            Command(transaction, "CREATE TABLE IF NOT EXISTS payouts (reference TEXT NOT NULL, account TEXT NOT NULL, cents INTEGER NOT NULL)");
+        await create.ExecuteNonQueryAsync();
+        await transaction.CommitAsync(CancellationToken.None);
+    }
+
+    /// <summary>Makes a payout, in the transaction that also stores its receipt.</summary>
+    public static async Task RecordAsync(Payout payout, IReceiptTransaction transaction, CancellationToken cancellation)
+    {
+        await using DbCommand insert = Command(transaction, "INSERT INTO payouts (reference, account, cents) VALUES (@reference, @account, @cents)");
+        Add(insert, "reference", payout.Reference);
+        Add(insert, "account", payout.Account);
+        Add(insert, "cents", payout.Cents);
+        await insert.ExecuteNonQueryAsync(cancellation);
     }
 
     /// <summary>Every payout that was ever made, read from the database itself.</summary>
@@ -78,11 +92,7 @@ internal static class PaymentService
             return;
         }
 
-        await using DbCommand insert = Command(context.GetReceiptTransaction(), "INSERT INTO payouts (reference, account, cents) VALUES (@reference, @account, @cents)");
-        Add(insert, "reference", payout.Reference);
-        Add(insert, "account", payout.Account);
-        Add(insert, "cents", payout.Cents);
-        await insert.ExecuteNonQueryAsync(context.RequestAborted);
+        await RecordAsync(payout, context.GetReceiptTransaction(), context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status201Created;
     }
 
