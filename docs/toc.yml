@@ -24,6 +24,7 @@
 - { name: "Call a web service", href: entities-web-services.md }
 - { name: "Limiting each tenant's calls", href: entities-call-limits.md }
 - { name: "A separate front end", href: entities-front-end.md }
+- { name: "The certificate of a call", href: entities-certificates.md }
 - { name: Change an entity's code, href: entities-changes.md }
 - { name: Mistakes at compile time, href: entities-analyzer.md }
 - { name: Entities behind HTTP, href: entities-http.md }

@@ -1,6 +1,5 @@
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Effects;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
@@ -20,9 +19,8 @@ internal sealed class PhysicsCluster(TestClusterOptions options) : TestCluster(o
     public string Edit { get; set; } = "";
 
     /// <param name="settings">HOCON that overrides the defaults.</param>
-    /// <param name="deliverers">Registers a node's effect deliverers.</param>
     /// <param name="clients">How many of the nodes, the last ones, take no replicas of spaces.</param>
-    public static async Task<PhysicsCluster> StartAsync(int nodes, string settings = "", Action<int, EffectDeliverers>? deliverers = null, int clients = 0)
+    public static async Task<PhysicsCluster> StartAsync(int nodes, string settings = "", int clients = 0)
     {
         QuickLevelGuardAttribute.RefusePrivateCluster();
         PhysicsCluster cluster = null!;
@@ -37,7 +35,6 @@ internal sealed class PhysicsCluster(TestClusterOptions options) : TestCluster(o
             NodeConfig = node => (node > nodes - clients && node <= nodes ? "actorphysics.node.takes-replicas = off\n" : "") + cluster.Edit,
             Machines = (node, machines) => machines.Add("counter", () => new Counter(amount => cluster.IsPoison(node, amount))).Add("payouts", () => new Payouts())
                 .Add("forgetful", () => new ForgetfulCounter<AskTotal>()).Add("lossy", () => new ForgetfulCounter<IComparable>()),
-            Effects = deliverers,
         });
         await cluster.StartInitialNodesAsync();
         return cluster;
