@@ -67,11 +67,17 @@ internal static class EntityCommands
         }
 
         var write = new EntityWrite(tables, context, key, row, commit);
+        if (!EarlyAnswers.TryAdmit(write, out EarlyAnswers.Head? answered))
+        {
+            return Verdict.Conflict;
+        }
+
         foreach (Feature feature in Feature.All)
         {
             feature.BeforeCommit(write);
         }
 
+        answered?.Remove(write);
         ByteString before = row.State;
         for (int i = 0; i < commit.Outcomes.Count; i++)
         {
@@ -84,6 +90,7 @@ internal static class EntityCommands
         }
 
         Receipts.SaveRow(tables, entity, row);
+        SettleCommand.ApplyHandled(write);
         foreach (Feature feature in Feature.All)
         {
             feature.Expire(write);

@@ -44,7 +44,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     {
         foreach (PendingCall waiting in _calls)
         {
-            if (waiting.TryJoin(call))
+            if (call.Call.Followers is null && waiting.TryJoin(call))
             {
                 return true;
             }
@@ -55,7 +55,16 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             return false;
         }
 
-        _calls.Add(call);
+        if (call.Call.Followers is null)
+        {
+            _calls.Add(call);
+        }
+        else
+        {
+            // Followers leave half of the queue to clients and to other lanes.
+            _calls.AddRange(new MessageRun(Runtime.Replies, call, room: (MaxWaitingCalls / 2) - _calls.Count).Calls);
+        }
+
         if (_isBusy)
         {
             return true;
@@ -127,6 +136,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
+            outcome.Settles = batch.ItemSettledBy(i);
             mustStore |= outcome.Reply is not null;
             clientSends |= outcome.Sends.Count > 0 && !_calls[i].IsDelivery;
             rows += batch.HasClients ? 0 : DeliveryWindow.RowsOf(outcome);
@@ -183,10 +193,15 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         {
             _calls.GetRange(0, count).ForEach(call => call.RunsAlone = true);
         }
+        else if (_calls[0].IsEarlyAnswer && answer is not { IsDone: true, Result.Span: [(byte)Verdict.Done] })
+        {
+            // It comes again from its lane. The receipts tell what became of the other calls.
+            EndFirst(answer.IsDone ? 1 : count, answer);
+        }
         else if (!answer.IsDone && count == 1 && _calls[0].IsDelivery && LacksRoom(answer))
         {
             // Its client would run the handler again and again, and hold a slot meanwhile.
-            Runtime.Replies.Respond(_calls[0], new CallReply { Kind = ReplyKind.NoRoom, Reason = answer.Detail }, isRecorded: false);
+            Runtime.Replies.Respond(_calls[0], batch.Postpone(answer.Detail), isRecorded: false);
             _calls.RemoveAt(0);
         }
         else if (!answer.IsDone)
@@ -244,6 +259,11 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         (_isBusy, _running, _heldFor) = (true, null, 0);
         while (_calls.Count > 0)
         {
+            if (_calls[0].Run?.TryGiveWay(_calls, shard.Loop.Now) == true)
+            {
+                continue;
+            }
+
             if (_calls[0].Deadline <= shard.Loop.Now)
             {
                 EndFirst(1, PeerAnswer.Failed(ResponseOutcome.TimedOut, "the entity was busy with other calls"));
@@ -316,6 +336,11 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
             while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
             {
+                if (!MayGoOnWithRun(next, tables, row))
+                {
+                    break;
+                }
+
                 if (TryAnswerAtOnce(next, tables, row, isCrowded))
                 {
                     _calls.RemoveAt(batch.Count);
@@ -341,6 +366,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             _running = new Batch(Runtime, this, type, row.Version, state, batch, replica.Engine.State.MachineVersion)
             {
                 Marks = marks,
+                Horizon = replica.Machine<EntityMachine>().Tables.Horizon,
                 WaitEnds = type is { IsProcess: true } ? shard.ReadWaitEnds(key) : null,
             };
             _timeout = shard.Loop.SetTimer(shard.Loop.Now + Runtime.Caller.AllowBreakpoints(HandlerRun.Limit), this, tag: 0);
@@ -358,7 +384,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     /// </summary>
     private bool MayFollow(List<PendingCall> batch, PendingCall next) => batch.Count == 0
         || (!batch[0].RunsAlone && next.Origin.TimerToken == 0 && next.Call.Repair is null && next.Deadline > shard.Loop.Now
+            && !next.IsEarlyAnswer
             && (next.Origin.Receipt.IsEmpty || !batch.Exists(each => each.Origin.Receipt == next.Origin.Receipt)));
+
+    /// <summary>A run gets its replies in order, so one from a receipt must wait for those of the batch.</summary>
+    private bool MayGoOnWithRun(PendingCall call, EntityTables tables, EntityRow row) =>
+        call.Run is not { } run || (!run.IsOver && (run.IsNext(call) || Receipts.FirstReply(tables, key.Span, row, call.Origin, out _) is null));
 
     /// <summary>A receipt is committed, and a horizon only rises, so even a stale replica may answer from them.</summary>
     private bool TryAnswerAtOnce(PendingCall call, EntityTables tables, EntityRow row, bool isCrowded)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Flows;
@@ -25,6 +26,7 @@ internal sealed class Batch(
     private readonly ByteString _bytesBefore = stored.Bytes;
     private readonly EntityItems? _items = stored.Items;
     private volatile Attempt _running = new(calls[0], new Flow(runtime.Services.Flows, owner.Key));
+    private Action? _rest;
 
     public Activation Owner => owner;
 
@@ -57,6 +59,22 @@ internal sealed class Batch(
 
     /// <inheritdoc cref="HandlerServices.WaitEnds"/>
     public WaitEnds? WaitEnds { get; init; }
+
+    /// <summary>That of the shard's receipts, when the calls had none.</summary>
+    public ulong Horizon { get; init; }
+
+    /// <summary>The reply to a delivery that has to wait. It tells the sender until when that has certainly not taken effect.</summary>
+    public CallReply Postpone(string reason) => new() { Kind = ReplyKind.NoRoom, Reason = reason, Time = Horizon };
+
+    /// <summary>What leaves its lane with an outcome; null if nothing does, or if a settlement must follow.</summary>
+    public LaneItem? ItemSettledBy(int place)
+    {
+        PendingCall call = calls[place];
+        bool maySettle = call.Call.Settles is not null && machineVersion >= EntityRequests.LongCallsVersion && Claims is [];
+        return maySettle && Commit.Outcomes[place].Reply is { } stored && (call.IsEarlyAnswer || call.IsDeliveredBy(stored))
+            ? call.Call.Settles
+            : null;
+    }
 
     public void Start()
     {
@@ -108,6 +126,12 @@ internal sealed class Batch(
                     break;
                 }
 
+                if (calls[0].IsEarlyAnswer)
+                {
+                    ClaimFailure = "a transaction cannot hold a request in its lane, so the answer must be logged first";
+                    break;
+                }
+
                 hasLeftThread = true;
                 if (await ClaimAsync(type, gained).ConfigureAwait(false) is { } refusal)
                 {
@@ -120,14 +144,34 @@ internal sealed class Batch(
             Results.Add((outcome.Reply, fault, outcome.HasState || outcome.HasPatch ? State.Bytes.Length : 0));
             bytes += outcome.CalculateSize();
             patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
-            isFull = Results.Count == calls.Count || hasLeftThread || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
-                || time.GetElapsedTime(began) >= FullTime;
+            isFull = Results.Count == calls.Count || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
+                || time.GetElapsedTime(began) >= FullTime || (hasLeftThread && !RunGoesOn());
+            isFull |= _running.Call.Target is not null && !_running.Call.IsDeliveredBy(outcome.Reply);
+
             // The next call must see the tombstone, or the collections that come back.
             isFull |= outcome is { Erases: true } or { PutBack: not null };
+            if (hasLeftThread && !isFull)
+            {
+                await new HandlerThread(this);
+            }
         }
 
         owner.Shard.OnBatchEnded(this);
     }
+
+    /// <summary>Whether the next call is of the same run as the last one, and may share its commit.</summary>
+    private bool RunGoesOn() =>
+        _running.Call is { Run: { } run, IsStuck: false } && calls[Results.Count].Run == run
+        && Claims is [] && ClaimFailure is null && !HasFailedRead;
+
+    private void GoOnLater(Action rest)
+    {
+        // The threads tell deliveries from clients' calls by the target of their work.
+        _rest = rest;
+        runtime.RunHandlers(GoOn);
+    }
+
+    private void GoOn() => _rest!();
 
     private async ValueTask<(Outcome, Exception?)> RunAsync(PendingCall call)
     {
@@ -191,7 +235,7 @@ internal sealed class Batch(
         catch (EarlierWaitException wait)
         {
             // The answer is postponed, and has not failed.
-            return (new Outcome { Reply = new CallReply { Kind = ReplyKind.NoRoom, Reason = wait.Message } }, null);
+            return (new Outcome { Reply = Postpone(wait.Message) }, null);
         }
         catch (Exception fault)
         {
@@ -282,4 +326,16 @@ internal sealed class Batch(
     }
 
     private sealed record Attempt(PendingCall Call, Flow Flow);
+
+    /// <summary>What awaits it goes on where handlers may block.</summary>
+    private readonly struct HandlerThread(Batch batch) : INotifyCompletion
+    {
+        public bool IsCompleted => false;
+
+        public HandlerThread GetAwaiter() => this;
+
+        public void OnCompleted(Action continuation) => batch.GoOnLater(continuation);
+
+        public void GetResult() => batch._rest = null;
+    }
 }

@@ -51,6 +51,12 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     /// <summary>A repeated message that first came before the step's delay does not see that as overdue. A noted answer has its own time.</summary>
     public WaitEnds? EndsFor(EntityCall call, WaitEnds? ends)
     {
+        if (ends is { Answers.Count: 0 } && call is { Settles.HasEarlyAnswer: true, Message.StepTag: not 0 })
+        {
+            // The machine would have noted it.
+            return new WaitEnds(ends) { Answers = { new StepAnswer { Tag = call.Message.StepTag, Time = call.Origin.SentAt } } };
+        }
+
         if (ends is not null && call.Origin?.HeadStartMs > HeadStartOfDelay && ends.Answers.All(each => each.Tag != call.Message.StepTag))
         {
             ends = ends.Clone();

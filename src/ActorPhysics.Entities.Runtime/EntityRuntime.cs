@@ -195,6 +195,9 @@ internal sealed class EntityRuntime : IEntityRuntime
         }));
     }
 
+    /// <summary>Null if the group has no replica here. On the node loop.</summary>
+    public EntityShard? FindShard(GroupId group) => Pause(group) is { } hosted ? ShardOf(hosted) : null;
+
     private HostedGroup? Pause(GroupId group)
     {
         _node.Loops?.Pause();

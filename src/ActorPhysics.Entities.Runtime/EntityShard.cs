@@ -85,6 +85,16 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
         return activation.TryAdd(pending) ? null : new RequestRefusal(ResponseOutcome.Overloaded, "too many calls wait for the entity");
     }
 
+    /// <summary>Hands an entity a call that needs no request. Callable from any thread.</summary>
+    public void Deliver(EntityCall call, TimeSpan timeout, IReplyTarget target) => Post(() =>
+    {
+        Activation activation = _activations.GetValueOrDefault(call.Key) ?? (_activations[call.Key] = new Activation(this, call.Key));
+        if (!activation.TryAdd(new PendingCall(call, token: default, Loop.Now + timeout) { Arrival = Loop.Now, Target = target }))
+        {
+            target.OnFailure(PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many calls wait for the entity"));
+        }
+    });
+
     public void Passivate(Activation idle) => _activations.Remove(idle.Key);
 
     /// <summary>Callable from any thread.</summary>

@@ -15,6 +15,14 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
 
     public MonotonicTime Arrival { get; init; }
 
+    /// <summary>Null if the reply goes to the <see cref="Token"/>.</summary>
+    public IReplyTarget? Target { get; init; }
+
+    public MessageRun? Run => Target as MessageRun;
+
+    /// <summary>Whether it is an answer that the shard has not logged.</summary>
+    public bool IsEarlyAnswer => call.Settles is { HasEarlyAnswer: true };
+
     /// <summary>The copies that arrived meanwhile.</summary>
     public RequestToken[] Copies { get; private set; } = [];
 
@@ -44,7 +52,7 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     public bool TryJoin(PendingCall other)
     {
         bool isSame = call.Load is { } hold ? hold.Transaction == other.Call.Load?.Transaction : other.Origin.Sequence == Origin.Sequence && other.Origin.Equals(Origin);
-        if (!isSame)
+        if (!isSame || Target is not null || other.Target is not null)
         {
             return false;
         }
@@ -53,6 +61,9 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
         (Deadline, call.MustRecord) = (MonotonicTime.Max(Deadline, other.Deadline), true);
         return true;
     }
+
+    /// <summary>Whether a timer or message leaves its lane with this reply, without being given up.</summary>
+    public bool IsDeliveredBy(CallReply reply) => reply.Kind == ReplyKind.Done || (reply.Kind == ReplyKind.Refused && IsQuestion);
 
     /// <summary>Whether the machine must store the outcome. Otherwise a linearizable read confirms the state that it rests on.</summary>
     public bool MustStore(Outcome outcome) => IsDelivery

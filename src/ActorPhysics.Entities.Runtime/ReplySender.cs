@@ -26,6 +26,12 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
     public void Respond(PendingCall call, CallReply reply, bool isRecorded, PeerAnswer? confirmation = null)
     {
         reply.IsRecorded = isRecorded;
+        if (call.Target is { } target)
+        {
+            target.OnReply(call, reply);
+            return;
+        }
+
         if (call.Call.Repair is not null)
         {
             reply = new CallReply(reply) { RestFactor = node.ClientPressure.At(node.Loop.Now).RestFactorOfRewrites() };
@@ -36,6 +42,12 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
 
     public void Respond(PendingCall call, PeerAnswer answer)
     {
+        if (call.Target is { } target)
+        {
+            target.OnFailure(answer);
+            return;
+        }
+
         if (answer.IsDone)
         {
             Respond(call, answer.Result, confirmation: null);

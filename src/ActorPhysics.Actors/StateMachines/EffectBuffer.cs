@@ -21,6 +21,9 @@ public sealed class EffectBuffer
     /// <summary>Names an effect that a built-in machine keeps in its own store, as the outbox would name it.</summary>
     internal Func<ApplyContext, EffectId>? NextId { get; set; }
 
+    /// <summary>Whether an operator has paused a queue, at this place of the log.</summary>
+    internal Func<string, bool>? IsPaused { get; set; }
+
     public void Clear() => _emitted.Clear();
 
     internal void Add(EmittedEffect effect) => _emitted.Add(effect);

@@ -34,6 +34,12 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
     /// <summary>Whether the shard's version can store attempts and checkpoints.</summary>
     public bool CanLogAttempts { get; init; }
 
+    /// <summary>Whether a commit of this entity can settle what the shard owes it.</summary>
+    public Func<ByteString, bool> IsLocal { get; init; } = static _ => false;
+
+    /// <summary>Of the messages that travel together.</summary>
+    public int MaxRunBytes { get; init; }
+
     /// <summary>Whether the node stops, so that no call begins.</summary>
     public bool IsDraining { get; init; }
 
@@ -105,6 +111,12 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     /// <summary>Null unless this process makes it at another system.</summary>
     public RunningCall? Call { get; set; }
 
+    /// <summary>Whether it is a timer or message whose commit takes it from its lane.</summary>
+    public bool IsLocal { get; set; }
+
+    /// <summary>The next messages of its lane, which travel with it under its claim and its slot.</summary>
+    public IReadOnlyList<Attempt> Followers { get; set; } = [];
+
     public AttemptStage Stage { get; set; }
 
     /// <summary>Among the deliveries that hold a slot.</summary>
@@ -151,6 +163,9 @@ internal enum AttemptStage
 /// <summary>How an attempt ended. The scheduler adds the lane, the count of attempts and the time of a retry to the settlement.</summary>
 internal sealed record AttemptResult(Settlement Settlement, DeliveryOutcome Outcome)
 {
+    /// <summary>Those of the first <see cref="Attempt.Followers"/>. The others count as not attempted.</summary>
+    public IReadOnlyList<AttemptResult> Followers { get; init; } = [];
+
     /// <summary>The least pause before the next attempt.</summary>
     public TimeSpan RetryAfter { get; init; }
 

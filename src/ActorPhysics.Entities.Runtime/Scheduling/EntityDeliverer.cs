@@ -22,7 +22,8 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
     private const string InDoubt = "It is older than the entity's receipts, and may have been handled.";
 
     /// <summary>It does not throw.</summary>
-    public async Task<AttemptResult> AttemptAsync(Attempt attempt)
+    /// <param name="earlyReply">See <see cref="EarlyDeliveries.TakeReply"/>.</param>
+    public async Task<AttemptResult> AttemptAsync(Attempt attempt, Task<CallReply?>? earlyReply = null)
     {
         OwedItem item = attempt.Item;
         if (TransactionResults.IsOrder(item.Call) || GateMessages.IsOne(item))
@@ -36,36 +37,28 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             return GiveUpInDoubt(item, JobMessages.ReasonOfHold(item.Call.Message));
         }
 
-        EntityCall call = item.Call.Origin is not null ? item.Call : new EntityCall
-        {
-            Key = item.Call.Key,
-            Message = item.Call.Message,
-            AnswerToken = item.Call.AnswerToken,
-            Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt, HeadStartMs = attempt.HeadStartMs },
-            Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
-                ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure }
-                : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since },
-        };
-
+        EntityCall call = CallOf(attempt);
+        TimeSpan timeout = caller.AllowBreakpoints(attempt.Policy.Timeout);
         AttemptResult result;
         try
         {
-            Reply<ReadOnlyMemory<byte>> response = await SendAsync(call, caller.AllowBreakpoints(attempt.Policy.Timeout)).ConfigureAwait(false);
-            result = ResultOf(attempt, CallReply.Parser.ParseFrom(response.Result.Span));
+            CallReply? reply = earlyReply is null ? null : await earlyReply.WaitAsync(timeout, caller.Clock).ConfigureAwait(false);
+            if (reply is null && attempt.Followers.Count > 0 && await TrySendRunAsync(attempt, timeout).ConfigureAwait(false) is { } ofRun)
+            {
+                return ofRun;
+            }
+
+            reply ??= CallReply.Parser.ParseFrom((await SendAsync(call, timeout).ConfigureAwait(false)).Result.Span);
+            result = ResultOf(attempt, reply);
         }
         catch (Exception fault)
         {
             result = AttemptResult.Failed(DeadLetters.Describe(item, fault.Message)) with { Fault = fault };
         }
 
-        bool givesUp = result.Settlement is { Kind: SettlementKind.Dead, IsInDoubt: false }
-            || (result.Outcome == DeliveryOutcome.Failed && attempt.IsLast);
-        if (!givesUp)
-        {
-            return result;
-        }
-
-        return item.Call.Origin is null ? await CloseAsync(attempt, call, result).ConfigureAwait(false) : GiveUpTimer(attempt, result);
+        result = await GiveUpIfDueAsync(attempt, call, result).ConfigureAwait(false);
+        result.Settlement.DoubtsRun = attempt.Followers.Count > 0;
+        return result;
     }
 
     /// <summary>Returns false if a shard has not answered. A later round of the audit tries again.</summary>
@@ -93,13 +86,13 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         switch (reply.Kind)
         {
             case ReplyKind.Done or ReplyKind.Refused when Questions.IsQuestion(item) && reply.IsRecorded:
-                return new AttemptResult(new Settlement { Answer = AnswerOf(reply) }, DeliveryOutcome.Delivered);
+                return new AttemptResult(new Settlement { Answer = Questions.AnswerOf(reply) }, DeliveryOutcome.Delivered);
             case ReplyKind.Done:
                 return AttemptResult.Done();
             case ReplyKind.Refused:
                 return AttemptResult.Dead(DeadLetters.Describe(item, reply.Reason));
             case ReplyKind.NoRoom:
-                return AttemptResult.Postponed();
+                return SentAt(AttemptResult.Postponed(), Math.Min(reply.Time, attempt.BeganAt.UnixMilliseconds));
             case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
                 return AttemptResult.Postponed(SettlementKind.Early);
             case ReplyKind.TooEarly:
@@ -130,13 +123,6 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         && (call.Message is { Name: StepDue.MessageName } or { StepTag: not 0, Answer: not null } || StepSignal.IsName(call.Message.Name)
             || Ascii.Equals(EntityRequests.TypeOf(call.Key.Span), ScheduleEntity.TypeName));
 
-    private static ServiceAnswer AnswerOf(CallReply reply) => reply switch
-    {
-        { Kind: ReplyKind.Refused } => new ServiceAnswer { Refusal = reply.Reason },
-        { IsErased: true } => new ServiceAnswer { Failure = "The request took effect, and its reply has been erased." },
-        _ => new ServiceAnswer { Body = reply.Json },
-    };
-
     private static AttemptResult SentAt(AttemptResult result, ulong time)
     {
         result.Settlement.SentAt = time;
@@ -155,6 +141,66 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         return dead;
     }
 
+    private EntityCall CallOf(Attempt attempt)
+    {
+        OwedItem item = attempt.Item;
+        EntityCall call = item.Call.Origin is not null ? item.Call.Clone() : new EntityCall
+        {
+            Key = item.Call.Key,
+            Message = item.Call.Message,
+            AnswerToken = item.Call.AnswerToken,
+            Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt, HeadStartMs = attempt.HeadStartMs },
+            Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
+                ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure }
+                : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since },
+        };
+        call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;
+        return call;
+    }
+
+    /// <summary>Null if the receiver's leader takes no such run, as one of release 0.5.0 does not.</summary>
+    private async Task<AttemptResult?> TrySendRunAsync(Attempt head, TimeSpan timeout)
+    {
+        EntityCall call = CallOf(head);
+        call.Followers = new Followers { Rows = { head.Followers.Select(CallOf) } };
+        Reply<ReadOnlyMemory<byte>> response;
+        try
+        {
+            response = await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.TooLarge)
+        {
+            return null;
+        }
+
+        RunReplies replies = RunReplies.Parser.ParseFrom(response.Result.Span);
+        AttemptResult result = await GiveUpIfDueAsync(head, call, ResultOf(head, replies.Rows[0])).ConfigureAwait(false);
+        result.Settlement.DoubtsRun = replies.IsIncomplete || response.HasOpenAttempts;
+        List<AttemptResult> followers = [];
+        foreach ((Attempt follower, EntityCall sent, CallReply reply) in head.Followers.Zip(call.Followers.Rows, replies.Rows.Skip(1)))
+        {
+            // Only as the head of its lane does a message know whether it is in doubt.
+            if (reply.Kind != ReplyKind.TooOld)
+            {
+                followers.Add(await GiveUpIfDueAsync(follower, sent, ResultOf(follower, reply)).ConfigureAwait(false));
+            }
+        }
+
+        return result with { Followers = followers };
+    }
+
+    private async ValueTask<AttemptResult> GiveUpIfDueAsync(Attempt attempt, EntityCall call, AttemptResult result)
+    {
+        bool givesUp = result.Settlement is { Kind: SettlementKind.Dead, IsInDoubt: false }
+            || (result.Outcome == DeliveryOutcome.Failed && attempt.IsLast);
+        if (!givesUp)
+        {
+            return result;
+        }
+
+        return attempt.Item.Call.Origin is null ? await CloseAsync(attempt, call, result).ConfigureAwait(false) : GiveUpTimer(attempt, result);
+    }
+
     /// <summary>False once an operator has requeued the message.</summary>
     private bool IsChosenByJob(Attempt attempt) => attempt.Item.ClosedReceipts == 0 && types.Find(attempt.Owner)?.State == typeof(JobState);
 
@@ -163,6 +209,11 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         try
         {
             return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Settles is not null)
+        {
+            // The receiver has moved to a shard whose leader runs an earlier release.
+            return await SendAsync(new EntityCall(call) { Settles = null }, timeout).ConfigureAwait(false);
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is not null)
         {

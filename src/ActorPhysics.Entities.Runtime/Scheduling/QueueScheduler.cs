@@ -20,6 +20,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private readonly Dictionary<ByteString, Attempt> _claims = [];
     private readonly ExpiryChecks _expiries = new();
     private readonly AttemptWatch _logged = new();
+    private readonly RunPlanner _runs = new();
 
     // By LaneState.
     private IndexReader[] _readers = CreateReaders(name);
@@ -67,8 +68,14 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         return MonotonicTime.Min(wake, Slow?.NextCheck(view) ?? _logged.NextCheck);
     }
 
-    public void End(Attempt attempt, DeliveryOutcome outcome, MonotonicTime now)
+    public void End(Attempt attempt, AttemptResult result, MonotonicTime now)
     {
+        DeliveryOutcome outcome = result.Outcome;
+        if (attempt.Followers.Count > 0)
+        {
+            _runs.End(attempt, result.Followers.Count);
+        }
+
         if (attempt.Stage == AttemptStage.Order)
         {
             OpenOrders++;
@@ -230,7 +237,12 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
             _throttle.Begin(view.Now);
             begun.Add(attempt);
             Slow?.Begin(attempt);
-            if (!OwedQueues.IsOfEntities(name))
+            if (OwedQueues.IsOfEntities(name))
+            {
+                attempt.IsLocal = view.IsLocal(attempt.Item.Call.Key);
+                _runs.AddFollowers(view, attempt, slots);
+            }
+            else
             {
                 BeginCall(attempt);
             }

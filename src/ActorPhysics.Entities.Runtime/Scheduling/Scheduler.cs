@@ -21,8 +21,11 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
     private readonly SplitMix64 _random = new(randomSeed);
     private readonly SortedDictionary<string, QueueScheduler> _queues = new(StringComparer.Ordinal);
 
-    // In the order of their ends. The command that is under way holds the first ones.
-    private readonly List<(Attempt Attempt, Settlement Settlement)> _ended = [];
+    // In the order of their ends. The command that is under way holds the first ones. The last settlement of a run frees its lane.
+    private readonly List<(Attempt Attempt, Settlement Settlement, Attempt? Frees)> _ended = [];
+
+    // Ended attempts whose items may have left their lanes with a commit.
+    private readonly List<(Attempt Attempt, AttemptResult Result)> _handled = [];
     private int _settling;
     private EntityTables? _tables;
     private (PausedQueues? Paused, LogTime Since) _serving;
@@ -54,6 +57,12 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
             }
         }
 
+        foreach ((Attempt attempt, AttemptResult result) in _handled)
+        {
+            SettleRest(view, attempt, result);
+        }
+
+        _handled.Clear();
         int first = begun.Count;
         MonotonicTime wake = MonotonicTime.Never;
         foreach (QueueRow row in view.Tables.Queues.Rows)
@@ -76,7 +85,7 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         {
             if (begun[i].IsLogged)
             {
-                _ended.Add((begun[i], begun[i].ToSettlement(SettlementKind.Start)));
+                _ended.Add((begun[i], begun[i].ToSettlement(SettlementKind.Start), begun[i]));
             }
         }
 
@@ -94,12 +103,42 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
 
     public void End(Attempt attempt, AttemptResult result, MonotonicTime now, LogTime time)
     {
-        _queues[attempt.Item.Queue].End(attempt, result.Outcome, now);
-        _ended.Add((attempt, Complete(attempt, result, time)));
+        FreeSlot(attempt, result, now);
+        Settle(attempt, result, time, mayHaveLeft: attempt.IsLocal);
         if (result.LostBecause is not null)
         {
             OnLost?.Invoke(attempt, result);
         }
+    }
+
+    /// <summary>The first half of <see cref="End"/>. The lane stays claimed, and <see cref="Settle"/> must follow.</summary>
+    public void FreeSlot(Attempt attempt, AttemptResult result, MonotonicTime now) => _queues[attempt.Item.Queue].End(attempt, result, now);
+
+    /// <param name="mayHaveLeft">Whether a commit may have made the settlement needless. The next plan then looks that up.</param>
+    public void Settle(Attempt attempt, AttemptResult result, LogTime time, bool mayHaveLeft)
+    {
+        if (mayHaveLeft && !result.Settlement.DoubtsRun)
+        {
+            _handled.Add((attempt, result));
+        }
+        else
+        {
+            AddSettlements(attempt, result, time, fromNumber: 0);
+        }
+    }
+
+    /// <summary>Whether a settlement that is not applied yet has an answer for the entity.</summary>
+    public bool IsLoggingAnswerOf(ReadOnlySpan<byte> entity)
+    {
+        foreach ((Attempt attempt, Settlement settlement, _) in _ended)
+        {
+            if (settlement.Answer is not null && attempt.Owner.SequenceEqual(entity))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Tells how a logged attempt has ended, so that a destination that is down gets few.</summary>
@@ -161,10 +200,45 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         _settling = 0;
         for (int i = 0; i < applied; i++)
         {
-            _queues[_ended[i].Attempt.Item.Queue].Release(tables, _ended[i].Attempt);
+            if (_ended[i].Frees is { } claim)
+            {
+                _queues[claim.Item.Queue].Release(tables, claim);
+            }
         }
 
         _ended.RemoveRange(0, applied);
+    }
+
+    private void SettleRest(ShardView view, Attempt attempt, AttemptResult result)
+    {
+        int before = _ended.Count;
+        if (view.Tables.Lanes.Find(attempt.Lane.Span) is { } lane)
+        {
+            AddSettlements(attempt, result, view.Time, lane.Head.Number);
+        }
+
+        if (_ended.Count == before)
+        {
+            _queues[attempt.Item.Queue].Release(view.Tables, attempt);
+        }
+    }
+
+    /// <param name="fromNumber">The items of a lane have rising numbers, and those below this one have left it.</param>
+    private void AddSettlements(Attempt head, AttemptResult result, LogTime time, ulong fromNumber)
+    {
+        Add(head, result, isLast: result.Followers.Count == 0);
+        for (int i = 0; i < result.Followers.Count; i++)
+        {
+            Add(head.Followers[i], result.Followers[i], isLast: i == result.Followers.Count - 1);
+        }
+
+        void Add(Attempt attempt, AttemptResult end, bool isLast)
+        {
+            if (attempt.Item.Number >= fromNumber)
+            {
+                _ended.Add((attempt, Complete(attempt, end, time), isLast ? head : null));
+            }
+        }
     }
 
     /// <summary>A postponed item has no count of failures, so its pause grows with its age.</summary>

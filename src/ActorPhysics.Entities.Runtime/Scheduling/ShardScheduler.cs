@@ -21,6 +21,7 @@ namespace ActorPhysics.Entities.Runtime;
 internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 {
     private const int MaxSettlementBytes = 512 * 1024;
+    private const int MaxRunBytes = 384 * 1024;
     private const int MinSlow = 16;
 
     private static readonly TimeSpan PauseAfterLostCommand = TimeSpan.FromMilliseconds(50);
@@ -30,6 +31,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     private readonly EntityRuntime _runtime;
     private readonly ReplicaActor _replica;
     private readonly LoopQueue<(Term Term, Attempt Attempt, AttemptResult Result)> _ended;
+    private readonly LoopQueue<(Term Term, EarlyDelivery Answer, CallReply? Reply)> _handled;
     private readonly List<Attempt> _begun = [];
 
     // Null while the replica may not deliver.
@@ -47,6 +49,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         _runtime = runtime;
         _replica = replica;
         _ended = new(node.Loop, each => OnEnded(each.Term, each.Attempt, each.Result));
+        _handled = new(node.Loop, each => OnHandled(each.Term, each.Answer, each.Reply));
     }
 
     /// <inheritdoc cref="QueueScheduler.HoldsCalls"/>
@@ -154,7 +157,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         {
             EndTerm();
             var services = new ServiceDeliverer(_replica, _node.Writes, _runtime);
-            _term = new Term(_replica.Epoch, new Scheduler(_node.Policies, _node.Random.NextBits()) { OnLost = ReportLost }, services);
+            var scheduler = new Scheduler(_node.Policies, _node.Random.NextBits()) { OnLost = ReportLost };
+            _term = new Term(_replica.Epoch, scheduler, services, new EarlyDeliveries(scheduler, _node.Policies.Of(OwedQueues.Messages)));
             _lastEpoch = _replica.Epoch;
         }
 
@@ -191,6 +195,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             Tenants = _runtime.Caller.Tenants,
             FailuresOf = term.Services.FailuresOf,
             CanLogAttempts = CanLog,
+            IsLocal = entity => CanLog && _replica.Ownership?.Owns(entity.Span) != false,
+            MaxRunBytes = Math.Min(MaxRunBytes, _node.Options.Limits.MaxCommandBytes / 2),
             IsDraining = _runtime.Drain.HasBegun,
             NewRecord = () => _runtime.Attempts.NewRecord(_replica.Group, term.Epoch),
             PresenceOf = _runtime.Attempts.PresenceOf,
@@ -200,7 +206,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             MaxSlow = Math.Max(MinSlow, _node.Options.Limits.MaxPendingRequestsPerConnection / 2 / Math.Max(1, _node.Replicas.All.Count)),
         };
         _begun.Clear();
-        MonotonicTime wake = term.Scheduler.Plan(view, _begun);
+        MonotonicTime wake = EndAttempts(term, view);
+        wake = MonotonicTime.Min(wake, term.Scheduler.Plan(view, _begun));
         foreach (Attempt attempt in _begun)
         {
             Begin(term, attempt);
@@ -312,7 +319,32 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     });
 
     private async Task DeliverAsync(Term term, Attempt attempt) =>
-        _ended.Add((term, attempt, await _runtime.Deliverer.AttemptAsync(attempt).ConfigureAwait(false)));
+        _ended.Add((term, attempt, await _runtime.Deliverer.AttemptAsync(attempt, term.Answers.TakeReply(attempt.Item)).ConfigureAwait(false)));
+
+    private MonotonicTime EndAttempts(Term term, ShardView view)
+    {
+        while (term.Ended.TryDequeue(out (Attempt Attempt, AttemptResult Result) each))
+        {
+            if (term.Answers.End(view, each.Attempt, each.Result) is { } answer && _runtime.FindShard(_replica.Group) is { } shard)
+            {
+                _ = AwaitHandlerAsync(term, answer);
+                shard.Deliver(answer.Call, _runtime.Caller.AllowBreakpoints(_node.Policies.Of(OwedQueues.Messages).Timeout), answer);
+            }
+        }
+
+        return term.Answers.ReleaseOverdue(view);
+    }
+
+    private async Task AwaitHandlerAsync(Term term, EarlyDelivery answer) => _handled.Add((term, answer, await answer.Reply.ConfigureAwait(false)));
+
+    private void OnHandled(Term term, EarlyDelivery answer, CallReply? reply)
+    {
+        if (term == _term)
+        {
+            term.Answers.OnHandled(answer, reply, _node.Clock.WallTime);
+            Post();
+        }
+    }
 
     private void OnEnded(Term term, Attempt attempt, AttemptResult result)
     {
@@ -320,7 +352,12 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         if (term == _term)
         {
             Report(attempt, result);
-            term.Scheduler.End(attempt, result, _node.Loop.Now, _node.Clock.WallTime);
+            if (result.Followers is [.., var last])
+            {
+                Report(attempt.Followers[result.Followers.Count - 1], last);
+            }
+
+            term.Ended.Enqueue((attempt, result));
             Post();
         }
     }
@@ -348,13 +385,18 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     }
 
     /// <summary>An unbroken time in which the replica may deliver.</summary>
-    private sealed class Term(LeaderEpoch epoch, Scheduler scheduler, ServiceDeliverer services)
+    private sealed class Term(LeaderEpoch epoch, Scheduler scheduler, ServiceDeliverer services, EarlyDeliveries answers)
     {
         public LeaderEpoch Epoch => epoch;
 
         public Scheduler Scheduler => scheduler;
 
         public ServiceDeliverer Services => services;
+
+        public EarlyDeliveries Answers => answers;
+
+        /// <summary>The attempts that have ended since the last plan.</summary>
+        public Queue<(Attempt Attempt, AttemptResult Result)> Ended { get; } = [];
 
         public TicketAudit Audit { get; } = new();
 

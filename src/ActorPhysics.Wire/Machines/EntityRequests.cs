@@ -78,6 +78,9 @@ internal static class EntityRequests
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
     public const int MaxQuestions = 256;
 
+    /// <summary>How many messages of one lane travel together.</summary>
+    public const int MaxRunLength = 64;
+
     /// <summary>Of a place in an ordered index.</summary>
     public const int MaxPositionBytes = 8 * 1024;
 
@@ -158,7 +161,8 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            int needed = NeedsKeptStateVersion(outcome) ? KeptStateVersion
+            int needed = outcome.Settles is not null ? LongCallsVersion
+                : NeedsKeptStateVersion(outcome) ? KeptStateVersion
                 : NeedsProcessVersion(outcome) ? ProcessVersion
                 : NeedsTombstoneVersion(outcome) ? TombstoneVersion
                 : NeedsEventsVersion(outcome) ? EventsVersion
@@ -182,6 +186,7 @@ internal static class EntityRequests
         Parse(Calls, encoded) is { OperationCase: not EntityCall.OperationOneofCase.None, Trial: not { Message: null } } call
         && call is { Repair: null } or { Message: not null, Repair: { Form: >= 0 and <= JsonTrailer.MaxNumber, AsOf: < MaxTime } }
         && IsKey(call.Key.Span) && IsValid(call.Origin)
+        && IsValidDelivery(call)
             ? call
             : null;
 
@@ -224,6 +229,22 @@ internal static class EntityRequests
         || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send =>
             send is { Message.Context: not null } or { HasEntity: true, WantsAnswer: true } or { Questions.Count: > 0 }));
 
+    private static bool IsValidDelivery(EntityCall call) => call.Followers is { Rows: var followers }
+        ? followers.Count < MaxRunLength && IsRun(call, followers)
+        : call.Settles is not { HasEarlyAnswer: true };
+
+    private static bool IsRun(EntityCall head, IEnumerable<EntityCall> followers) =>
+        IsMessage(head) && followers.All(each => IsMessage(each) && each.Key == head.Key && each.Followers is null);
+
+    private static bool IsMessage(EntityCall call) =>
+        call is { Message: not null, Repair: null, Settles: not { HasEarlyAnswer: true } }
+        && call.Origin is { Caller: 0, TimerToken: 0, Receipt.IsEmpty: false } && IsValid(call.Origin);
+
+    /// <summary>An early answer is checked before the commit, as a timer is.</summary>
+    private static bool MaySettle(Outcome outcome, int place) =>
+        outcome is { Reply: not null, Origin: not null, Settles.Lane: { Length: <= 3 * MaxKeyBytes, Span: [(byte)'l', .. var lane] } }
+        && lane.Contains((byte)0) && (place == 0 || !outcome.Settles.HasEarlyAnswer);
+
     private static bool IsValid(Scan scan) =>
         scan is { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } && IsKey(scan.Prefix.Span)
         && scan.OutdatedStamps.Count <= MaxPageRows && scan.OutdatedStamps.All(stamp => stamp.Length <= MaxNameBytes)
@@ -247,6 +268,11 @@ internal static class EntityRequests
             Outcome outcome = commit.Outcomes[i];
             bool changesState = outcome.HasState || outcome.HasPatch || outcome.Collections.Count > 0;
             if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || (commit.Version == 0 && changesState))
+            {
+                return false;
+            }
+
+            if (outcome.Settles is not null && !MaySettle(outcome, i))
             {
                 return false;
             }

@@ -18,7 +18,11 @@ internal sealed class OutboxPart : IStatePart
     /// <summary>The command whose effects were taken last, and how many they were: a transaction brings them in pieces.</summary>
     private (Coordinate Origin, EntryOrdinal Command, uint Count) _last;
 
-    public OutboxPart() => Emitted.NextId = NextId;
+    public OutboxPart()
+    {
+        Emitted.NextId = NextId;
+        Emitted.IsPaused = queue => State.Paused.Contains(queue);
+    }
 
     public StatePartTag Tag => StatePartTag.Outbox;
 

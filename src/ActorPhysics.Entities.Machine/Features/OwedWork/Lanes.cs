@@ -5,8 +5,8 @@ using ActorPhysics.Wire.Protos.Entities;
 namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
-/// The pending timers, messages and calls of a shard, in lanes that leave one item at a time. See docs/design/scheduler.md.
-/// Invariants: each lane has one row in its queue's index, and its head leaves only by a settlement.
+/// The pending timers, messages and calls of a shard, in lanes whose items leave in order. See docs/design/scheduler.md.
+/// Invariants: each lane has one row in its queue's index, and its head leaves only by a settlement or by the commit that handles it.
 /// </summary>
 internal sealed class Lanes(EntityTables tables)
 {
@@ -62,6 +62,7 @@ internal sealed class Lanes(EntityTables tables)
         else
         {
             lane.End++;
+            LaneRuns.Cover(tables, context, key, lane);
             tables.Put(key, lane);
             tables.Put(OwedKeys.Item(key, item.Position), item);
         }
@@ -171,13 +172,19 @@ internal sealed class Lanes(EntityTables tables)
     {
         lane.Head = item;
         item.IsAlwaysLogged = tables.Queues.Change(item.Queue).Parked > 0;
-        lane.Group = context.Coordinate.Group.Value;
-        lane.ConfigEpoch = context.Coordinate.ConfigEpoch.Value;
-        lane.LeaderEpoch = context.Coordinate.LeaderEpoch.Value;
-        lane.Index = context.Coordinate.Index.Value;
-        if (item.SentAt == 0)
+        if (item.Position < lane.Run?.End)
         {
-            item.SentAt = context.Time.UnixMilliseconds;
+            item.SentAt = LaneRuns.SentAtOf(lane.Run, item);
+        }
+        else
+        {
+            lane.Group = context.Coordinate.Group.Value;
+            lane.ConfigEpoch = context.Coordinate.ConfigEpoch.Value;
+            lane.LeaderEpoch = context.Coordinate.LeaderEpoch.Value;
+            lane.Index = context.Coordinate.Index.Value;
+            item.SentAt = item.SentAt == 0 ? context.Time.UnixMilliseconds : item.SentAt;
+            lane.Run = null;
+            LaneRuns.Cover(tables, context, key, lane);
         }
 
         Rank(key, lane, LaneState.Ready, Math.Max(item.Turn, tables.Queues.Change(item.Queue).Turn + 1));
@@ -192,8 +199,8 @@ internal sealed class Lanes(EntityTables tables)
             ParkedChangesOf(lane.Head.Queue).Add(lane.Gate);
         }
 
-        // A cancelled call leaves out of turn.
-        if (lane is { State: LaneState.Ready, Head.Ending: Ending.None })
+        // A cancelled call leaves out of turn, and so does a message that travels behind another.
+        if (lane is { State: LaneState.Ready, Head.Ending: Ending.None } && !LaneRuns.IsUnderWay(lane))
         {
             QueueRow queue = tables.Queues.Change(lane.Head.Queue);
             queue.Turn = Math.Max(queue.Turn, lane.Rank);

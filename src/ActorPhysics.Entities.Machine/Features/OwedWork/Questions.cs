@@ -26,6 +26,21 @@ internal static class Questions
 
     public static bool IsLateAnswer(Message message) => message.Answer is not null && message.Name.StartsWith(LatePrefix, StringComparison.Ordinal);
 
+    /// <summary>It decides replicated state, so its text cannot change.</summary>
+    public static ServiceAnswer AnswerOf(CallReply reply) => reply switch
+    {
+        { Kind: ReplyKind.Refused } => new ServiceAnswer { Refusal = reply.Reason },
+        { IsErased: true } => new ServiceAnswer { Failure = "The request took effect, and its reply has been erased." },
+        _ => new ServiceAnswer { Body = reply.Json },
+    };
+
+    /// <summary>What the sender of a single question gets.</summary>
+    public static Message MessageOf(OwedItem question, ServiceAnswer answer)
+    {
+        answer.Entity = AskedBy(question);
+        return Sends.WithAnswer(question.Call.Message, AnswerName(question.Call.Message.Name), answer);
+    }
+
     /// <param name="answers">Is queued once it has all answers.</param>
     public static void AddAll(
         EntityTables tables, in ApplyContext context, ByteString sender, EntityRow row, OwedItem answers, IList<Send> questions, OutcomeIds ids)
@@ -99,15 +114,14 @@ internal static class Questions
 
     private static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem question, ServiceAnswer answer)
     {
-        Message request = question.Call.Message;
-        answer.Entity = AskedBy(question);
         if (question.Gather == 0)
         {
-            Sends.Answer(tables, context, entity, question, Sends.WithAnswer(request, AnswerName(request.Name), answer));
+            Sends.Answer(tables, context, entity, question, MessageOf(question, answer));
         }
         else
         {
-            AddPart(tables, context, entity, question, new Message { Json = request.Json, Answer = answer });
+            answer.Entity = AskedBy(question);
+            AddPart(tables, context, entity, question, new Message { Json = question.Call.Message.Json, Answer = answer });
         }
     }
 

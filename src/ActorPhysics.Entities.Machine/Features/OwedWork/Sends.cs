@@ -108,13 +108,19 @@ internal static class Sends
         else if (end.Answer is { } answer)
         {
             DeadLetters.NoteLostReply(tables, context, entity, item, end);
-            answer.Name = item.Name;
-            Answer(tables, context, entity, item, WithAnswer(item.Call.Message, item.Call.Message.Name, answer));
+            Answer(tables, context, entity, item, MessageOf(item, answer));
         }
         else
         {
             StepsFeature.Forget(tables, entity, item);
         }
+    }
+
+    /// <summary>What the entity gets that has made a call.</summary>
+    public static Message MessageOf(OwedItem call, ServiceAnswer answer)
+    {
+        answer.Name = call.Name;
+        return WithAnswer(call.Call.Message, call.Call.Message.Name, answer);
     }
 
     public static Message WithAnswer(Message request, string name, ServiceAnswer answer) =>

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -20,6 +21,11 @@ internal static class SettleCommand
         foreach (Settlement end in settlements.Rows)
         {
             ReadOnlySpan<byte> key = end.Lane.Span;
+            if (end.DoubtsRun && key is [(byte)EntityTable.Lanes, ..])
+            {
+                LaneRuns.Doubt(tables, key);
+            }
+
             if (key is [(byte)EntityTable.Lanes, ..] && tables.Lanes.Find(key) is { } lane && lane.Head.Number == end.Number)
             {
                 Apply(tables, context, key, lane, end);
@@ -27,6 +33,25 @@ internal static class SettleCommand
         }
 
         tables.Save();
+    }
+
+    /// <summary>Settles the timers and messages that a commit has handled, if they are the heads of their lanes in this shard.</summary>
+    public static void ApplyHandled(in EntityWrite write)
+    {
+        for (int i = 0; i < write.Commit.Outcomes.Count; i++)
+        {
+            Outcome outcome = write.Commit.Outcomes[i];
+            if (outcome.Settles is not { HasEarlyAnswer: false } handled || write.Tables.Lanes.Find(handled.Lane.Span) is not { Head: var head } lane)
+            {
+                continue;
+            }
+
+            if (head.Number == handled.Number && head.Call.Key == write.Key && OwedQueues.IsOfEntities(head.Queue))
+            {
+                var end = new Settlement { Answer = Questions.IsQuestion(head) ? Questions.AnswerOf(outcome.Reply) : null };
+                Apply(write.Tables, write.Context, handled.Lane.Span, lane, end);
+            }
+        }
     }
 
     private static void Apply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement end)
@@ -46,6 +71,9 @@ internal static class SettleCommand
         OwedItem item = lane.Head;
         item.Attempts = Math.Max(item.Attempts, end.Attempts);
         item.SentAt = end.IsInDoubt ? 0 : Math.Max(item.SentAt, end.SentAt);
+
+        // No message of a run takes effect before its head.
+        lane.Run?.SentAt = Math.Max(lane.Run.SentAt, item.SentAt);
         if (end.Kind == SettlementKind.Retry)
         {
             if (end.Reason.Length > 0 && context.MachineVersion >= EntityRequests.ProcessVersion

@@ -1,0 +1,111 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>
+/// The messages of one lane that have reached their receiver in one request. Invariant: each takes effect only after the one before it, or in the
+/// same commit. Used on the replica's loop. See docs/design/delivery.md.
+/// </summary>
+internal sealed class MessageRun : IReplyTarget
+{
+    // With one reply of the largest size on top, the answer is no larger than a commit.
+    private const int FullBytes = 192 * 1024;
+
+    private static readonly TimeSpan LongestTime = TimeSpan.FromSeconds(1);
+
+    private readonly ReplySender _sender;
+    private readonly PendingCall _request;
+    private readonly RunReplies _replies = new();
+    private int _bytes;
+    private bool _hasHadTurn;
+
+    /// <param name="room">How many followers are taken. Their sender brings the others again.</param>
+    public MessageRun(ReplySender sender, PendingCall request, int room)
+    {
+        _sender = sender;
+        _request = request;
+        Calls = [.. request.Call.Followers.Rows.Take(room).Prepend(request.Call).Select(CallOf)];
+
+        PendingCall CallOf(EntityCall message) => new(message, token: default, request.Deadline) { Arrival = request.Arrival, Target = this };
+    }
+
+    public PendingCall[] Calls { get; }
+
+    /// <summary>Whether its request is answered, so that no further message may run.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>Whether all the messages before this one have their replies.</summary>
+    public bool IsNext(PendingCall call) => Calls[_replies.Rows.Count] == call;
+
+    public void OnReply(PendingCall call, CallReply reply)
+    {
+        if (IsOver)
+        {
+            return;
+        }
+
+        _hasHadTurn = true;
+        _replies.Rows.Add(reply.Kind == ReplyKind.Done && !call.IsQuestion ? new CallReply() : reply);
+        _bytes += _replies.Rows[^1].CalculateSize();
+        if (!call.IsDeliveredBy(reply) || _replies.Rows.Count == Calls.Length)
+        {
+            End(isIncomplete: false);
+        }
+        else if (_bytes >= FullBytes)
+        {
+            End(isIncomplete: true);
+        }
+    }
+
+    public void OnFailure(PeerAnswer failure)
+    {
+        if (IsOver)
+        {
+            return;
+        }
+
+        if (_replies.Rows.Count > 0)
+        {
+            End(isIncomplete: true);
+            return;
+        }
+
+        IsOver = true;
+        _sender.Respond(_request, failure);
+    }
+
+    /// <summary>
+    /// Called between two batches while the run is first in its entity's queue. It leaves the queue if it is over, and goes to the back after a turn.
+    /// </summary>
+    /// <returns>False if it stays, and is handled now.</returns>
+    public bool TryGiveWay(List<PendingCall> queue, MonotonicTime now)
+    {
+        // Slow handlers must not add up to a time-out, or go on for long after their sender is paused.
+        TimeSpan age = now.Since(_request.Arrival);
+        if (!IsOver && _replies.Rows.Count > 0 && (age >= LongestTime || now + (3 * age) >= _request.Deadline))
+        {
+            End(isIncomplete: false);
+        }
+
+        if (!IsOver && !_hasHadTurn)
+        {
+            return false;
+        }
+
+        _hasHadTurn = false;
+        queue.RemoveAll(call => call.Run == this);
+        queue.AddRange(IsOver ? [] : Calls.AsSpan(_replies.Rows.Count));
+        return true;
+    }
+
+    private void End(bool isIncomplete)
+    {
+        IsOver = true;
+        _replies.IsIncomplete = isIncomplete;
+        _sender.Respond(_request, new PeerAnswer(ResponseOutcome.Ok, EntityRequests.Encode(_replies), ""));
+    }
+}
