@@ -147,6 +147,7 @@
     - href: design/children.md
     - href: design/progress.md
     - href: design/scheduler.md
+    - href: design/delivery.md
     - href: design/http-keys.md
     - href: design/overload.md
     - href: design/fitness.md

@@ -30,6 +30,8 @@ internal sealed class Batch(
 
     public Activation Owner => owner;
 
+    public PendingCall FirstCall => calls[0];
+
     public bool HasClients { get; } = calls.Exists(static call => !call.IsDelivery);
 
     public EntityType? Type => type;

@@ -41,6 +41,16 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
     /// <summary>The entity whose handlers some work of <see cref="RunHandlers"/> runs; null for other work.</summary>
     public static string? EntityOf(Action work) => (work.Target as Batch)?.Owner.Key.ToStringUtf8();
 
+    /// <summary>Names the way by which the first call of such work has come, so that the simulator can tell that it tries each.</summary>
+    public static string WayOf(Action work) => (work.Target as Batch)?.FirstCall switch
+    {
+        { IsEarlyAnswer: true } => "EarlyAnswer",
+        { Run: not null, Call.Settles: null } => "RunAcrossShards",
+        { Run: not null } => "RunWithinShard",
+        { Call.Settles: not null } => "DeliveryWithinShard",
+        _ => "SingleCall",
+    };
+
     IEntityRuntime IEntityHost.Attach(NodeCore node) => new EntityRuntime(node, services, Client, RunHandlers);
 
     /// <summary>Checks that the registered entities can run, and adds their space unless the settings describe it.</summary>

@@ -175,7 +175,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 
         RunReplies replies = RunReplies.Parser.ParseFrom(response.Result.Span);
         AttemptResult result = await GiveUpIfDueAsync(head, call, ResultOf(head, replies.Rows[0])).ConfigureAwait(false);
-        result.Settlement.DoubtsRun = replies.IsIncomplete || response.HasOpenAttempts;
+        result.Settlement.DoubtsRun = replies.IsIncomplete || EntityCaller.HasOpenCopies(response);
         List<AttemptResult> followers = [];
         foreach ((Attempt follower, EntityCall sent, CallReply reply) in head.Followers.Zip(call.Followers.Rows, replies.Rows.Skip(1)))
         {

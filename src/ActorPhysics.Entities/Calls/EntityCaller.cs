@@ -63,6 +63,9 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     private long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
+    /// <summary>Whether the request was sent more than once, and another copy may have taken effect or may still do so.</summary>
+    public static bool HasOpenCopies(Reply<ReadOnlyMemory<byte>> response) => response.HasOpenAttempts;
+
     /// <summary>As <see cref="Debugging.Extend"/>, except in the simulator, where a seed must run the same under a debugger.</summary>
     public TimeSpan AllowBreakpoints(TimeSpan limit) => IsDebugged ? Debugging.Extend(limit) : limit;
 

@@ -18,6 +18,7 @@ public sealed class EntityRunTests
             "TimerFired", "MessageHandled", "AnswerHandled", "TransactionCommitted", "WatchResumed", "Lookup", "ListAtOneMoment",
             "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
             "AttemptBooked", "KeyAtLimit", "BatchAtLimit", "ChildrenJoined", "CallsJoined",
+            "EarlyAnswer", "RunAcrossShards", "RunWithinShard", "DeliveryWithinShard",
         };
 
         // Few runs last until a job starts. Seed 87 does, and has a condition that comes true just after an answer has arrived.

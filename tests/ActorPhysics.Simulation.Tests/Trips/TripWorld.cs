@@ -61,6 +61,9 @@ internal sealed class TripWorld(StagedWorld stage)
 
     public GroupId GroupOf(int shard) => Map.Shards[shard].Group;
 
+    /// <summary>How many entries the shard's leader has applied.</summary>
+    public ulong EntriesOf(int shard) => Run.LeaderOf(GroupOf(shard))!.Actor!.Progress.Applied.Index.Value;
+
     /// <summary>Returns an unused id in a shard.</summary>
     /// <param name="type">The registered name of the entity's class.</param>
     public string NewId(string type, int shard)

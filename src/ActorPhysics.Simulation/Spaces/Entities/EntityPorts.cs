@@ -94,6 +94,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
         }
 
         workload.Tally.Add("TwoActivations", Cluster.Nodes.Count(node => node.Process?.Entities?._running.Contains(entity) == true));
+        workload.Tally.Add(EntityHost.WayOf(work));
         _running.Add(entity);
         After(DrawDelay(), () =>
         {

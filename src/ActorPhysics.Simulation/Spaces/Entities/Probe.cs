@@ -161,7 +161,7 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
                 break;
             case 4 or 5:
                 string receiver = Random.Pick(history.Ids);
-                for (int index = 0, count = Random.Between(1, 2); index < count; index++)
+                for (int index = 0, count = Random.Between(1, run.Cause is ProbeCall ? 4 : 2); index < count; index++)
                 {
                     SendToPeer(receiver, new ProbeMessage(run.Number, index));
                     run.Receivers.Add(receiver);
