@@ -86,11 +86,11 @@ internal sealed class EarlyDeliveries(Scheduler scheduler, OutboxPolicy policy)
     }
 
     /// <summary>The reply to a queued answer that its entity has got already; null for any other item.</summary>
-    public Task<CallReply?>? TakeReply(OwedItem item) =>
+    public Task<CallReply?> TakeReplyAsync(OwedItem item) =>
         _tried.Count > 0 && item.Call.Message.Answer is not null && _tried.Remove(EffectIds.ReceiptOf(item), out var tried)
         && tried.Hash == EarlyAnswers.HashOf(item.Call.Message)
             ? tried.Reply
-            : null;
+            : Task.FromResult<CallReply?>(null);
 
     /// <summary>An earlier leader may have crashed in the handler, so only a leader's own requests qualify.</summary>
     private EntityCall? CallOf(ShardView view, Attempt attempt, AttemptResult result)

@@ -22,8 +22,8 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
     private const string InDoubt = "It is older than the entity's receipts, and may have been handled.";
 
     /// <summary>It does not throw.</summary>
-    /// <param name="earlyReply">See <see cref="EarlyDeliveries.TakeReply"/>.</param>
-    public async Task<AttemptResult> AttemptAsync(Attempt attempt, Task<CallReply?>? earlyReply = null)
+    /// <param name="earlyReply">See <see cref="EarlyDeliveries.TakeReplyAsync"/>.</param>
+    public async Task<AttemptResult> AttemptAsync(Attempt attempt, Task<CallReply?> earlyReply)
     {
         OwedItem item = attempt.Item;
         if (TransactionResults.IsOrder(item.Call) || GateMessages.IsOne(item))
@@ -42,7 +42,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         AttemptResult result;
         try
         {
-            CallReply? reply = earlyReply is null ? null : await earlyReply.WaitAsync(timeout, caller.Clock).ConfigureAwait(false);
+            CallReply? reply = await earlyReply.WaitAsync(timeout, caller.Clock, CancellationToken.None).ConfigureAwait(false);
             if (reply is null && attempt.Followers.Count > 0 && await TrySendRunAsync(attempt, timeout).ConfigureAwait(false) is { } ofRun)
             {
                 return ofRun;

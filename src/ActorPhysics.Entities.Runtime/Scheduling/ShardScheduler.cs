@@ -319,7 +319,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     });
 
     private async Task DeliverAsync(Term term, Attempt attempt) =>
-        _ended.Add((term, attempt, await _runtime.Deliverer.AttemptAsync(attempt, term.Answers.TakeReply(attempt.Item)).ConfigureAwait(false)));
+        _ended.Add((term, attempt, await _runtime.Deliverer.AttemptAsync(attempt, term.Answers.TakeReplyAsync(attempt.Item)).ConfigureAwait(false)));
 
     private MonotonicTime EndAttempts(Term term, ShardView view)
     {
