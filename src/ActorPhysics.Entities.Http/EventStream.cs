@@ -23,8 +23,9 @@ internal sealed class EventStream(HttpContext http) : IDisposable
     public string? LastEventId => http.Request.Headers["Last-Event-ID"];
 
     /// <summary>Begins the response, and writes items until the client leaves or loses its access, or the node stops.</summary>
+    /// <param name="firstEvent">Null to begin with only the headers.</param>
     /// <param name="beforeComment">May write events when the stream has been quiet for a while.</param>
-    public async Task CopyAsync<T>(string firstEvent, IAsyncEnumerable<T> source, Func<T, Task> write, Func<Task>? beforeComment = null)
+    public async Task CopyAsync<T>(string? firstEvent, IAsyncEnumerable<T> source, Func<T, Task> write, Func<Task>? beforeComment = null)
     {
         IAsyncEnumerator<T> items = source.GetAsyncEnumerator(Ending);
         Task<bool> next = Task.FromResult(false);
@@ -62,7 +63,7 @@ internal sealed class EventStream(HttpContext http) : IDisposable
 
     public void Dispose() => _ending.Dispose();
 
-    private Task BeginAsync(string name, string? id)
+    private Task BeginAsync(string? name, string? id)
     {
         HttpResponse response = http.Response;
         response.ContentType = "text/event-stream";
@@ -73,7 +74,8 @@ internal sealed class EventStream(HttpContext http) : IDisposable
         // Otherwise nginx holds the events back until its buffer is full.
         response.Headers["X-Accel-Buffering"] = "no";
         http.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
-        return SendAsync($"{Format(name, "{}", id)}retry: {ReconnectMs}\n\n");
+        string first = name is null ? "" : Format(name, "{}", id);
+        return SendAsync($"{first}retry: {ReconnectMs}\n\n");
     }
 
     /// <summary>Sends a comment whenever the stream has been quiet for a while.</summary>

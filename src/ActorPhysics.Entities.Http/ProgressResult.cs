@@ -13,10 +13,19 @@ internal sealed class ProgressResult(ProgressReader reader) : IResult
         await reader.RequireAccessAsync(httpContext.RequestAborted).ConfigureAwait(false);
         using var output = new EventStream(httpContext);
         string currentCall = "";
-        await output.CopyAsync("ready", reader.ReadJsonAsync(output.LastEventId, output.Ending), WriteAsync).ConfigureAwait(false);
+
+        // A new reader has no place in the stream until a leader has answered, and could miss a call that it makes before that.
+        bool isReady = !string.IsNullOrEmpty(output.LastEventId);
+        await output.CopyAsync(isReady ? "ready" : null, reader.ReadJsonAsync(output.LastEventId, output.Ending), WriteAsync).ConfigureAwait(false);
 
         async Task WriteAsync(CallProgress<string> news)
         {
+            if (!isReady)
+            {
+                isReady = true;
+                await output.WriteAsync("ready", "{}", id: null).ConfigureAwait(false);
+            }
+
             if (news.Kind != ProgressKind.Pieces)
             {
                 currentCall = news.Kind == ProgressKind.Reset ? news.Call : currentCall;

@@ -153,7 +153,8 @@ internal static class EntityCommands
     private static void Apply(in EntityWrite write, int place, ByteString? patch)
     {
         Outcome outcome = write.Commit.Outcomes[place];
-        OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && outcome.Timers.Count + outcome.Sends.Count > 0
+        bool queuesWork = outcome.Timers.Count + outcome.Sends.Count > 0 || outcome.ReleasesAnswers is not null;
+        OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && queuesWork
             ? IdsOf(write.Tables, write.Context, write.Entity, outcome.Origin)
             : null;
         if (outcome.Erases)
@@ -163,7 +164,7 @@ internal static class EntityCommands
 
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
-            Conclude(write, origin, reply, outcome.NextDue);
+            Conclude(write, origin, reply, outcome.NextDue, outcome.KeepsReceipt);
         }
 
         if (outcome.HasState || IsSeenAsDeletion(write, place))
@@ -171,6 +172,7 @@ internal static class EntityCommands
             ChangeState(write, outcome, patch);
         }
 
+        UnsentAnswers? held = outcome.ReleasesAnswers is { } release ? HeldAnswers.Detach(write, release) : null;
         foreach (Feature feature in outcome.Deleted || outcome.Erases ? Feature.All : [])
         {
             feature.OnDelete(write);
@@ -185,12 +187,17 @@ internal static class EntityCommands
         {
             feature.OnOutcome(write, outcome, ids);
         }
+
+        if (held is not null)
+        {
+            HeldAnswers.SendPage(write.Tables, write.Context, write.Key, held, outcome.Erases ? ErasedWork.Answered : 0, ids?.HeadStartMs ?? 0);
+        }
     }
 
     /// <summary>Ends the call, message or timer that the handler was given, so that it takes effect once.</summary>
-    private static void Conclude(in EntityWrite write, Origin origin, CallReply reply, ulong nextDue)
+    private static void Conclude(in EntityWrite write, Origin origin, CallReply reply, ulong nextDue, bool keepsReceipt)
     {
-        Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context);
+        Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context, keepsReceipt);
         if (origin.TimerToken != 0 && (!write.Context.IsDecided || TimerRows.FindAwaited(write.Tables, write.Entity, origin) is not null))
         {
             TimerRows.Complete(write.Tables, write.Entity, origin.Timer, write.Context.Time, nextDue);

@@ -199,6 +199,11 @@ internal sealed class Batch(
                 return (unhandled, null);
             }
 
+            if (LateMessages.RestartsErasedChild(call.Call, Marks.Erasure))
+            {
+                return (new Outcome { Reply = new CallReply { IsErased = true } }, null);
+            }
+
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             if (known.Ignores(call.Call.Message))
             {

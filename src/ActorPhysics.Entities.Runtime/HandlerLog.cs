@@ -46,7 +46,7 @@ internal sealed partial class HandlerLog(NodeCore node)
     /// <summary>Logs once for each type and request that a late reply has no handler. Callable from any thread.</summary>
     public void Ignored(EntityType type, EntityCall call)
     {
-        if (call.Message.Answer.HasBody && _ignored.TryAdd((type, call.Message.Name), true))
+        if (call.Message is { StepTag: 0, Answer.HasBody: true } && _ignored.TryAdd((type, call.Message.Name), true))
         {
             ReplyIgnored(node.Logger, call.Key.ToStringUtf8(), call.Message.Name);
         }

@@ -48,6 +48,14 @@ internal static class LateMessages
             : new Outcome { Reply = new CallReply { IsErased = true } };
     }
 
+    /// <summary>
+    /// Whether the call would start an erased child again. A restore has brought its tombstone, but not the receipt of its start. That is no
+    /// refusal, because the child may have done its work.
+    /// </summary>
+    public static bool RestartsErasedChild(EntityCall call, Tombstone? erasure) =>
+        erasure is not null && call is { Message.Name: StepSignal.Start, Queued: not null }
+        && (!StepSignal.In(call.Message).HasGivenId || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin)));
+
     /// <summary>All that counts of a handler that got an own message. A refusal leaves a dead letter, and the sends still go out.</summary>
     public static Outcome OnlySendsOf(EntityCall call, Tombstone? erasure, Outcome outcome) => new()
     {

@@ -217,6 +217,7 @@ public sealed class EntityTester<TEntity, TState>
         Task<(Outcome, StoredState)> HandleAsync() => _type.RunAsync(_id, stored, message, services, copies).AsTask();
         (Outcome outcome, StoredState after) = await (RequiresNodeParity ? EmptyContext.RunAsync(HandleAsync) : HandleAsync()).ConfigureAwait(false);
         _stored = after.Bytes;
+        _steps.ReleaseAnswers(outcome, _items);
         _items.Apply(outcome);
         if (outcome.Erases)
         {

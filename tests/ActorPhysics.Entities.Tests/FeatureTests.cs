@@ -228,7 +228,9 @@ public sealed partial class FeatureTests
         var mail = new Send { Destination = "mail", Message = MessageWith("secret-dead!"), LimitKey = "secret-tenant!" };
         Commit(entity, new Outcome { State = Bytes("""{"name":"secret-first!"}""") });
         Commit(entity, new Outcome { State = Bytes(LargeState), Sends = { mail } });
-        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("Refused."));
+        AttemptResult refused = AttemptResult.Dead("Refused.");
+        refused.Settlement.ProgressRun = 1;
+        _shard.End(Assert.Single(_shard.Plan()), refused);
         _shard.Plan();
     }
 

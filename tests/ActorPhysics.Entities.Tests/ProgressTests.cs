@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Wire.Protos.Entities;
@@ -12,6 +13,7 @@ public sealed class ProgressTests
 {
     private readonly PieceBuffers _buffers = new();
     private readonly HashSet<ulong> _settled = [];
+    private readonly CallEnds _ends = new();
     private readonly FollowProgress _reader = new();
     private EntityProgress _leader;
     private int _seconds;
@@ -23,6 +25,7 @@ public sealed class ProgressTests
         default(MonotonicTime) + TimeSpan.FromSeconds(_seconds),
         1_800_000_000_000 + (1000 * (ulong)_seconds),
         _erasedAt,
+        new Lazy<CallEnds>(_ends),
         call => _settled.Contains(call.Number) ? null : 0,
         id => !_settled.Any(number => ReportedCall.IdOf(number) == id));
 
@@ -42,22 +45,22 @@ public sealed class ProgressTests
     [Fact]
     public void A_new_leader_repeats_nothing_and_waits_for_its_refill_in_any_order()
     {
-        EndStamp first = Finish(1, "a");
+        Finish(1, "a");
         Assert.Equal("Reset a End", Read());
         Report(2, "b");
         Assert.Equal("Reset b", Read());
-        EndStamp second = Finish(2, "bc");
-        EndStamp third = Finish(3, "d");
-        EndStamp fourth = Finish(4, "e");
+        Finish(2, "bc");
+        Finish(3, "d");
+        Finish(4, "e");
 
         ChangeLeader();
         Report(5, "f");
-        Finish(1, "a", first);
-        Finish(4, "e", fourth);
+        Finish(1, "a");
+        Finish(4, "e");
         Assert.Equal("", Read());
-        Finish(2, "bc", second);
+        Finish(2, "bc");
         Assert.Equal("c End", Read());
-        Finish(3, "d", third);
+        Finish(3, "d");
         Assert.Equal("Reset d End Reset e End Reset f", Read());
     }
 
@@ -78,14 +81,14 @@ public sealed class ProgressTests
     [Fact]
     public void A_reader_that_comes_before_the_refill_gets_no_earlier_call_after_the_running_one()
     {
-        EndStamp first = Finish(1, "a");
+        Finish(1, "a");
         Pass(seconds: 1);
         ChangeLeader();
         Assert.Equal("", Read());
 
         Report(2, "b");
         Assert.Equal("Reset b", Read());
-        Finish(1, "a", first);
+        Finish(1, "a");
         Assert.Equal("", Read());
     }
 
@@ -106,7 +109,7 @@ public sealed class ProgressTests
     {
         Report(1, "a");
         Assert.Equal("Reset a", Read());
-        _settled.Add(1);
+        Settle(1);
 
         Report(2, "c");
         Assert.Equal("", Read());
@@ -128,7 +131,7 @@ public sealed class ProgressTests
 
         Pass(seconds: 12);
         Assert.Equal("", Read());
-        _settled.Add(1);
+        Settle(1);
         Pass(seconds: 12);
         Assert.Equal("Gap End", Read());
     }
@@ -150,6 +153,64 @@ public sealed class ProgressTests
         Assert.Equal("Gap", Read());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_reader_is_told_of_a_call_whose_pieces_the_leader_has_never_got(bool changesLeader)
+    {
+        Assert.Equal("", Read());
+        Settle(1);
+        if (changesLeader)
+        {
+            ChangeLeader();
+        }
+
+        Finish(2, "b");
+        Pass(seconds: 12);
+
+        Assert.Equal("Gap Reset b End", Read());
+    }
+
+    [Fact]
+    public void A_call_that_ends_before_the_refill_hides_no_earlier_one()
+    {
+        Assert.Equal("", Read());
+        Finish(1, "a");
+        Pass(seconds: 1);
+        ChangeLeader();
+
+        Finish(2, "b");
+        string early = Read();
+        Finish(1, "a");
+
+        Assert.Equal(("", "Reset a End Reset b End"), (early, Read()));
+    }
+
+    [Fact]
+    public void The_pieces_of_an_earlier_attempt_do_not_pass_for_those_of_the_last()
+    {
+        Report(1, "a", isLast: true);
+        Assert.Equal("Reset a", Read());
+
+        Settle(1, run: 2);
+        Pass(seconds: 12);
+
+        Assert.Equal("Gap End", Read());
+    }
+
+    [Fact]
+    public void A_reader_is_told_of_ends_that_are_no_longer_listed()
+    {
+        Assert.Equal("", Read());
+        Finish(1, "a");
+        Finish(2, "b");
+
+        _ends.Forgotten = _ends.Rows[0].Stamp;
+        _ends.Rows.RemoveAt(0);
+
+        Assert.Equal("Gap Reset b End", Read());
+    }
+
     [Fact]
     public void An_erasure_removes_the_pieces_and_dismisses_their_attempts()
     {
@@ -159,6 +220,7 @@ public sealed class ProgressTests
         Finish(2, "c");
 
         _erasedAt = 4;
+        _ends.Rows.Clear();
 
         Assert.Equal("Reset End", Read());
         Assert.True(Report(1, "abd").IsDismissed);
@@ -238,20 +300,28 @@ public sealed class ProgressTests
     }
 
     /// <summary>Reports all of a run's pieces so far, one for each letter.</summary>
-    private ProgressAck Report(ulong call, string letters, uint run = 1, bool isLast = false, EndStamp? end = null) => _leader.Take(
+    private ProgressAck Report(ulong call, string letters, uint run = 1, bool isLast = false) => _leader.Take(
         new ReportProgress
         {
             Source = new ProgressSource { Number = call, Run = run, Attempt = 1, AppliedIndex = run },
             Pieces = ByteString.CopyFrom(letters.SelectMany(PieceJson.ToLine).ToArray()),
             IsLast = isLast,
-            End = end,
         },
         View);
 
-    private EndStamp Finish(ulong call, string letters, EndStamp? end = null)
+    private void Finish(ulong call, string letters)
     {
-        _settled.Add(call);
-        return Report(call, letters, isLast: true, end: end).End;
+        Settle(call);
+        Report(call, letters, isLast: true);
+    }
+
+    private void Settle(ulong call, uint run = 1)
+    {
+        if (_settled.Add(call))
+        {
+            ulong stamp = CallEndsFeature.StampBefore(View.TimeMs, spanMs: 0) + (ulong)_settled.Count;
+            _ends.Rows.Add(new CallEnd { Stamp = stamp, Number = call, Run = run });
+        }
     }
 
     private void ChangeLeader() => _leader = new EntityProgress(_buffers, View);

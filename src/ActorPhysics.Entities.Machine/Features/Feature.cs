@@ -52,6 +52,7 @@ internal abstract class Feature
         new TransitFeature(),
         new UntracedFeature(),
         new GatesFeature(),
+        new CallEndsFeature(),
     ];
 
     public abstract Table[] Tables { get; }

@@ -45,6 +45,7 @@ internal enum EntityTable : byte
     ArrivingTimers = (byte)'}',
     StepAnswers = (byte)'~',
     Gates = 0x90,
+    CallEnds = 0x91,
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

@@ -84,7 +84,7 @@ internal sealed class AttemptRunner : ITimerTarget
     {
         if (attempt.IsLogged && result.Outcome == DeliveryOutcome.Delivered && Find(attempt.Record!) is not { Result: null })
         {
-            ReportLateSuccess(attempt, "after it was given up, so its result is dropped unless the call waits for its next attempt");
+            ReportLateSuccess(attempt, "after it was given up, so its result is dropped if the call has ended meanwhile");
             Find(attempt.Record!)?.CancelCheckpoints();
             _open[attempt.Record!.Id] = new OpenAttempt(attempt, scheduler) { WasGivenUp = true };
         }

@@ -120,7 +120,7 @@ internal sealed class ReportHandler(EntityShard shard, HostedGroup group, ByteSt
 
             // The entity, or the start, has arrived after the report.
             var call when IsNews(tables, call, report) => AttemptStatus.Elsewhere,
-            { Ending: Ending.None } => AttemptStatus.Running,
+            { Ending: Ending.None, LateSuccess: null } => AttemptStatus.Running,
             _ => AttemptStatus.Cancelled,
         };
     }

@@ -12,15 +12,19 @@ namespace ActorPhysics.Entities.Runtime;
 /// <param name="EndedAttemptsOf">Null if the call is no longer pending.</param>
 /// <param name="MayBePending">Takes a <see cref="ReportedCall.Id"/>.</param>
 internal sealed record CallsView(
-    MonotonicTime Now, ulong TimeMs, ulong ErasedAt, Func<ProgressSource, uint?> EndedAttemptsOf, Func<uint, bool> MayBePending)
+    MonotonicTime Now, ulong TimeMs, ulong ErasedAt, Lazy<CallEnds> Ends, Func<ProgressSource, uint?> EndedAttemptsOf, Func<uint, bool> MayBePending)
 {
     private const int MaxSearchedLanes = 256;
+
+    /// <summary>The stamp of the last end. It is never 0, so that no token is empty.</summary>
+    public ulong LastEnd => Ends.Value.Rows is [.., var last] ? last.Stamp : 1;
 
     public static CallsView Of(EntityTables tables, ByteString key, MonotonicTime now, LogTime time)
     {
         ulong erasedAt = Tombstones.ClockOf(tables, key.Span);
         List<ulong>? heads = null;
-        return new CallsView(now, time.UnixMilliseconds, erasedAt, EndedAttemptsOf, MayBePending);
+        var ends = new Lazy<CallEnds>(() => CallEndsFeature.Read(tables, key.Span), isThreadSafe: false);
+        return new CallsView(now, time.UnixMilliseconds, erasedAt, ends, EndedAttemptsOf, MayBePending);
 
         uint? EndedAttemptsOf(ProgressSource call) =>
             tables.Lanes.Find(call.Lane.Span)?.Head is { } head && head.Number == call.Number ? head.Attempts : null;

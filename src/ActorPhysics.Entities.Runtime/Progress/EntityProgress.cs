@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -7,21 +8,17 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>What a leader has of the progress of one entity's calls. It is pure. See docs/design/progress.md.</summary>
 internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
 {
-    // A call that begins has the store asked about this many before it, so that their ends reach readers first.
-    private const int CheckedPredecessors = 8;
-
     private static readonly ulong RetentionMs = (ulong)ProgressTimes.Retention.TotalMilliseconds;
 
     private readonly SortedList<ulong, ReportedCall> _byNumber = [];
-    private readonly MonotonicTime _createdAt = start.Now;
+
+    // When this leader first saw the ends up to a stamp, oldest first.
+    private readonly List<(ulong Stamp, MonotonicTime SeenAt)> _sightings = [];
     private MonotonicTime _usedAt = start.Now;
     private ulong _erasedAt = start.ErasedAt;
 
-    // At first it stands for the ends that nobody remembers, so that a reader with an old token is told of a gap.
-    private ulong _lastEnd = Before(start.TimeMs, 2 * RetentionMs);
-
-    // No cursor that was made here is past this stamp.
-    private ulong _passed;
+    // No pieces are awaited for the ends up to this stamp.
+    private ulong _overdueThrough = CallEndsFeature.StampBefore(start.TimeMs, 2 * RetentionMs);
 
     private IList<ReportedCall> Calls => _byNumber.Values;
 
@@ -34,35 +31,19 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
         }
 
         call.Append(report);
-        call.End ??= report.End;
-        _lastEnd = Math.Max(_lastEnd, call.End?.Own ?? 0);
-        if (call.IsComplete || call.End is not null)
+        if (call.IsComplete)
         {
             Check(call, view);
         }
 
-        StampEnds(view);
-        call.KnowsEnd = call.End is not null;
-        call.IsDismissed |= call is { HasEnded: true, Buffer.End: 0 };
-        return new ProgressAck { Offset = call.Buffer.End, End = call.End, IsDismissed = call.IsDismissed };
+        return new ProgressAck { Offset = call.Buffer.End, IsSettled = call.SettledAt is not null, IsDismissed = call.IsDismissed };
     }
 
     public ProgressPage Read(FollowProgress read, CallsView view)
     {
         Use(view);
-        ProgressCursor cursor = read.Cursor?.Clone() ?? new ProgressCursor { CameAt = Pass(NextStamp(view) - 1) };
-        if (cursor.CameAt != 0)
-        {
-            ChooseStart(read, cursor);
-        }
-
-        bool mayBeRefilled = view.Now.Since(_createdAt) < ProgressTimes.Patience && cursor.EndedThrough >= Before(view.TimeMs, 3 * RetentionMs);
-        if (cursor.EndedThrough >= _lastEnd)
-        {
-            cursor.EndedThrough = Math.Max(cursor.EndedThrough, Pass(Before(view.TimeMs, RetentionMs)));
-        }
-
-        return new ProgressPager(Calls, read, cursor, mayBeRefilled).Fill(_lastEnd, view);
+        ProgressCursor cursor = read.Cursor?.Clone() ?? new ProgressCursor { EndedThrough = view.LastEnd, IsNew = true };
+        return new ProgressPager(_byNumber, read, cursor, view, _overdueThrough).Fill();
     }
 
     /// <summary>Ends and forgets calls. Returns whether anything is left to remember.</summary>
@@ -79,16 +60,16 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
             Check(call, view);
             TimeSpan settledFor = view.Now.Since(call.SettledAt ?? view.Now);
             bool awaitsRetry = call is { IsDismissed: true, SettledAt: null };
-            if ((call.HasEnded && settledFor >= retention) || (awaitsRetry && buffers.IsCrowded))
+            if ((call.IsFinal && settledFor >= retention) || (awaitsRetry && buffers.IsCrowded))
             {
                 call.Buffer.Release();
                 _byNumber.Remove(call.Source.Number);
             }
 
-            call.IsDismissed |= !call.HasEnded && settledFor >= (call.IsComplete ? ProgressTimes.Heartbeat : ProgressTimes.Patience);
+            call.IsDismissed |= !call.IsComplete && settledFor >= ProgressTimes.Patience;
         }
 
-        StampEnds(view);
+        NoteEnds(view);
         return view.Now.Since(_usedAt) < 2 * ProgressTimes.Retention;
     }
 
@@ -101,8 +82,6 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
             call.Buffer.Release();
         }
     }
-
-    private static ulong Before(ulong timeMs, ulong spanMs) => timeMs - Math.Min(timeMs, spanMs);
 
     private static void Check(ReportedCall call, CallsView view)
     {
@@ -132,10 +111,7 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
             empty.IsComplete = true;
             empty.IsDismissed = true;
             empty.SettledAt = view.Now;
-            empty.End = erased.End;
         }
-
-        StampEnds(view);
     }
 
     /// <summary>Null if the run's pieces must not be shown.</summary>
@@ -157,19 +133,8 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
             return known.IsOlderThan(source) ? Replace(source) : null;
         }
 
-        if (report.IsLate && view.EndedAttemptsOf(source) is null)
-        {
-            // Whether a later attempt has superseded it is no longer known.
-            _lastEnd = Math.Max(_lastEnd, report.End?.Own ?? NextStamp(view));
-            return null;
-        }
-
-        foreach (ReportedCall earlier in Calls.TakeLast(CheckedPredecessors))
-        {
-            Check(earlier, view);
-        }
-
-        return Replace(source);
+        // Of a late report, it is no longer known whether another attempt has superseded it.
+        return report.IsLate && view.EndedAttemptsOf(source) is null ? null : Replace(source);
     }
 
     private ReportedCall Replace(ProgressSource source)
@@ -178,34 +143,17 @@ internal sealed class EntityProgress(PieceBuffers buffers, CallsView start)
         return _byNumber[source.Number] = new ReportedCall(source, buffers.Open());
     }
 
-    private void StampEnds(CallsView view)
+    private void NoteEnds(CallsView view)
     {
-        foreach (ReportedCall call in Calls.Where(each => each is { SettledAt: not null, End: null }).TakeWhile(each => !each.IsTrailing))
+        if (view.LastEnd > (_sightings is [.., var last] ? last.Stamp : _overdueThrough))
         {
-            call.End = new EndStamp { Own = NextStamp(view), Previous = _lastEnd };
-            _lastEnd = call.End.Own;
+            _sightings.Add((view.LastEnd, view.Now));
         }
-    }
 
-    private ulong NextStamp(CallsView view) => Math.Max(view.TimeMs, Math.Max(_lastEnd, _passed) + 1);
-
-    /// <summary>A new reader gets the running calls, or else the one that has ended last. A new leader may learn of those only later.</summary>
-    private void ChooseStart(FollowProgress read, ProgressCursor cursor)
-    {
-        if (Calls.Where(call => ProgressPager.Wants(read, call)).Max(call => (ulong?)(call.End?.Own ?? ulong.MaxValue)) is { } latest)
+        while (_sightings is [var first, ..] && view.Now.Since(first.SeenAt) >= ProgressTimes.Patience)
         {
-            cursor.EndedThrough = Math.Max(cursor.EndedThrough, Math.Min(cursor.CameAt, latest - 1));
-            cursor.CameAt = 0;
+            _overdueThrough = first.Stamp;
+            _sightings.RemoveAt(0);
         }
-        else
-        {
-            cursor.EndedThrough = Math.Max(cursor.EndedThrough, Math.Min(cursor.CameAt, _lastEnd));
-        }
-    }
-
-    private ulong Pass(ulong stamp)
-    {
-        _passed = Math.Max(_passed, stamp);
-        return stamp;
     }
 }

@@ -5,10 +5,11 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Makes one page for one reader: the pieces of its open calls, then the ends in their order, and then new calls.</summary>
-/// <param name="calls">In the order in which the entity has made them.</param>
+/// <param name="calls">By their numbers.</param>
 /// <param name="cursor">Is moved along.</param>
-/// <param name="mayBeRefilled">Whether attempts may still bring what a former leader had.</param>
-internal sealed class ProgressPager(IList<ReportedCall> calls, FollowProgress read, ProgressCursor cursor, bool mayBeRefilled)
+/// <param name="overdueThrough">Attempts may still bring the pieces of the calls that have ended after this stamp.</param>
+internal sealed class ProgressPager(
+    SortedList<ulong, ReportedCall> calls, FollowProgress read, ProgressCursor cursor, CallsView view, ulong overdueThrough)
 {
     private const int PageBytes = 128 * 1024;
 
@@ -17,14 +18,20 @@ internal sealed class ProgressPager(IList<ReportedCall> calls, FollowProgress re
 
     private bool IsFull => _bytes >= PageBytes;
 
-    public static bool Wants(FollowProgress read, ReportedCall call) => call.Buffer.End > 0
-        && (read.Destination.Length == 0 || read.Destination == call.Source.Destination)
-        && (read.Name.Length == 0 || read.Name == call.Source.Name);
+    private CallEnds Ends => view.Ends.Value;
 
-    public ProgressPage Fill(ulong lastEnd, CallsView view)
+    private IEnumerable<CallEnd> EndsAhead => Ends.Rows.SkipWhile(end => end.Stamp <= cursor.EndedThrough);
+
+    public ProgressPage Fill()
     {
-        // Each stage waits for the one before it, so that calls which follow each other do not overlap.
-        if (ContinueOpenCalls(view) && PassEnds(lastEnd))
+        if (cursor.IsNew)
+        {
+            ChooseStart();
+        }
+
+        // New calls wait for the ends, so that calls which follow each other do not overlap.
+        ContinueOpenCalls();
+        if (PassEnds())
         {
             OpenNewCalls();
         }
@@ -32,86 +39,117 @@ internal sealed class ProgressPager(IList<ReportedCall> calls, FollowProgress re
         return _page;
     }
 
-    /// <summary>Returns false while a refill is awaited.</summary>
-    private bool ContinueOpenCalls(CallsView view)
+    private bool Wants(ReportedCall call) => call.Buffer.End > 0
+        && (read.Destination.Length == 0 || read.Destination == call.Source.Destination)
+        && (read.Name.Length == 0 || read.Name == call.Source.Name);
+
+    private bool IsPending(ReportedCall call) => call.SettledAt is null && view.EndedAttemptsOf(call.Source) is not null;
+
+    /// <summary>Null unless the leader has the attempt that has ended the call.</summary>
+    private ReportedCall? CallOf(CallEnd end) =>
+        calls.GetValueOrDefault(end.Number) is { } call && (end.Run == ReportedRuns.Unknown || end.Run == call.Source.Run) ? call : null;
+
+    /// <summary>A new reader gets the running calls, or else the one that has ended last. A new leader may learn of those only later.</summary>
+    private void ChooseStart()
     {
-        bool awaitsRefill = false;
+        if (calls.Values.Any(call => Wants(call) && IsPending(call)))
+        {
+            cursor.IsNew = false;
+        }
+        else if (Ends.Rows.LastOrDefault(end => CallOf(end) is { } call && Wants(call)) is { } latest)
+        {
+            cursor.EndedThrough = Math.Min(cursor.EndedThrough, latest.Stamp - 1);
+            cursor.IsNew = false;
+        }
+    }
+
+    /// <summary>A call ends here only if its end is not listed, as after an erasure.</summary>
+    private void ContinueOpenCalls()
+    {
+        HashSet<uint> listed = [.. EndsAhead.Select(end => ReportedCall.IdOf(end.Number))];
         foreach (CallPosition position in cursor.Open.ToArray())
         {
-            if (calls.FirstOrDefault(each => each.Id == position.Call) is { } call)
+            ReportedCall? call = calls.Values.FirstOrDefault(each => each.Id == position.Call);
+            bool isOver = call is null ? !view.MayBePending(position.Call) : AddPieces(call) && call is { IsFinal: true, SettledAt: not null };
+            if (isOver && !listed.Contains(position.Call))
             {
-                AddPieces(call);
-            }
-            else if (mayBeRefilled)
-            {
-                awaitsRefill = true;
-            }
-            else if (!view.MayBePending(position.Call))
-            {
-                AddEnd(position, source: null, isComplete: false, stamp: 0);
+                AddEnd(position, call?.Source, call is { IsComplete: true }, stamp: 0);
             }
         }
-
-        return !awaitsRefill;
     }
 
     /// <summary>Returns whether the reader has got all ends.</summary>
-    private bool PassEnds(ulong lastEnd)
+    private bool PassEnds()
     {
-        foreach (ReportedCall call in calls.Where(IsEndAhead).OrderBy(each => each.End!.Own))
+        if (cursor.EndedThrough < Ends.Forgotten)
         {
-            if (!SkipForgotten(call.End!.Previous) || !PassEnd(call, call.End.Own))
-            {
-                return false;
-            }
+            SkipThrough(Ends.Forgotten);
         }
 
-        return SkipForgotten(lastEnd);
+        return EndsAhead.All(end => CallOf(end) is { } call ? PassEnd(call, end.Stamp) : PassMissing(end));
     }
-
-    private bool IsEndAhead(ReportedCall call) => call.End is { } end && (end.Own > cursor.EndedThrough || PositionOf(call) is not null);
 
     private bool PassEnd(ReportedCall call, ulong stamp)
     {
-        bool isFollowed = PositionOf(call) is not null || Wants(read, call);
-        if ((isFollowed && !AddPieces(call)) || !call.HasEnded)
+        bool isFollowed = PositionOf(call.Id) is not null || Wants(call);
+        if ((isFollowed && !AddPieces(call)) || !call.IsFinal)
         {
             return false;
         }
 
-        if (PositionOf(call) is { } position)
+        if (PositionOf(call.Id) is { } position)
         {
             AddEnd(position, call.Source, call.IsComplete, stamp);
         }
+        else if (call is { IsComplete: false, Buffer.End: 0 })
+        {
+            SkipThrough(stamp);
+        }
 
-        cursor.EndedThrough = Math.Max(cursor.EndedThrough, stamp);
+        cursor.EndedThrough = stamp;
         return true;
     }
 
-    /// <summary>Tells of a gap if the reader lacks an end up to this stamp. Returns false while a refill may still bring that.</summary>
-    private bool SkipForgotten(ulong stamp)
+    /// <summary>Returns false while the call's pieces may still come. Those of a lost attempt are not awaited.</summary>
+    private bool PassMissing(CallEnd end)
     {
-        if (cursor.EndedThrough < stamp && !mayBeRefilled)
+        if (IsFull || (end.Run != ReportedRuns.Unknown && end.Stamp > overdueThrough))
         {
-            cursor.EndedThrough = stamp;
-            Add(ProgressKind.Gap, call: 0, source: null);
+            return false;
         }
 
-        return cursor.EndedThrough >= stamp;
+        if (PositionOf(ReportedCall.IdOf(end.Number)) is { } position)
+        {
+            AddEnd(position, source: null, isComplete: false, end.Stamp);
+        }
+        else
+        {
+            SkipThrough(end.Stamp);
+        }
+
+        return true;
+    }
+
+    /// <summary>One gap stands for all whole calls that are missing in a row.</summary>
+    private void SkipThrough(ulong stamp)
+    {
+        if (_page.Parts is [.., { Kind: (int)ProgressKind.Gap, Call: 0 }])
+        {
+            _page.Parts.RemoveAt(_page.Parts.Count - 1);
+        }
+
+        cursor.EndedThrough = stamp;
+        cursor.IsNew = false;
+        Add(ProgressKind.Gap, call: 0, source: null);
     }
 
     private void OpenNewCalls()
     {
-        foreach (ReportedCall call in calls.Where(each => each.End is null && Wants(read, each)))
+        foreach (ReportedCall call in calls.Values)
         {
-            if (cursor.Open.Count < ProgressReader.MaxOpenCalls && PositionOf(call) is null)
+            if (cursor.Open.Count < ProgressReader.MaxOpenCalls && Wants(call) && PositionOf(call.Id) is null && IsPending(call))
             {
                 AddPieces(call);
-            }
-
-            if (call.IsTrailing)
-            {
-                return;
             }
         }
     }
@@ -124,7 +162,7 @@ internal sealed class ProgressPager(IList<ReportedCall> calls, FollowProgress re
             return false;
         }
 
-        CallPosition? position = PositionOf(call);
+        CallPosition? position = PositionOf(call.Id);
         if (position?.Run != call.Source.Run)
         {
             position ??= Open(call);
@@ -169,7 +207,7 @@ internal sealed class ProgressPager(IList<ReportedCall> calls, FollowProgress re
         return cursor.Open[^1];
     }
 
-    private CallPosition? PositionOf(ReportedCall call) => cursor.Open.FirstOrDefault(each => each.Call == call.Id);
+    private CallPosition? PositionOf(uint call) => cursor.Open.FirstOrDefault(each => each.Call == call);
 
     private void Add(ProgressKind kind, uint call, ProgressSource? source, ByteString? pieces = null)
     {

@@ -22,16 +22,8 @@ internal sealed class ReportedCall(ProgressSource source, PieceBuffers.Buffer bu
     /// <summary>Since when the call is known to have left the store; null while it is pending.</summary>
     public MonotonicTime? SettledAt { get; set; }
 
-    public EndStamp? End { get; set; }
-
-    /// <summary>Whether the attempt was given the stamp. Otherwise the next leader would stamp the end again, and repeat the call.</summary>
-    public bool KnowsEnd { get; set; }
-
-    /// <summary>Whether readers may hear of the end.</summary>
-    public bool HasEnded => End is not null && (IsDismissed || (IsComplete && KnowsEnd));
-
-    /// <summary>Whether the call is over, and its last pieces are still on their way.</summary>
-    public bool IsTrailing => SettledAt is not null && !IsComplete && !IsDismissed;
+    /// <summary>Whether no further piece of this attempt can come.</summary>
+    public bool IsFinal => IsComplete || IsDismissed;
 
     /// <summary>Fibonacci hashing, which keeps close numbers apart. It is never 0.</summary>
     public static uint IdOf(ulong number) => Math.Max(1, (uint)(unchecked(number * 0x9E3779B97F4A7C15) >> 32));

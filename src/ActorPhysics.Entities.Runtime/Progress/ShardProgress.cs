@@ -76,7 +76,6 @@ internal sealed class ShardProgress(EntityShard shard, HostedGroup group) : ITim
 
     private static bool IsValid(ReportProgress report) =>
         report is { Source.Lane.Span: [(byte)EntityTable.Lanes, ..], Offset: >= 0 and < long.MaxValue / 2 }
-        && report.End is not { Own: > EntityRequests.MaxTime }
         && report.Pieces is { Length: <= ProgressReporter.BatchBytes + PieceJson.MaxBytes, Span: [] or [.., PieceJson.LineEnd] };
 
     private static EntityRequest ProbeOf(ByteString key) => new() { Key = key, Receipt = ProgressClient.NoReceipt };
@@ -145,8 +144,9 @@ internal sealed class ShardProgress(EntityShard shard, HostedGroup group) : ITim
     {
         RequestRefusal? refusal = group.Actor is { Role: not LineRole.Leader } follower ? ReplicaRequests.LeaderKnownTo(follower) : NotReady;
 
-        // A new leader knows all calls and erasures once it has applied an entry of its own epoch.
-        if (shard.Leader is { IsStopped: false } leader && leader.Progress.Applied.LeaderEpoch == leader.Epoch)
+        // A new leader knows all calls and erasures once it has applied an entry of its own epoch. Earlier versions list no ends.
+        if (shard.Leader is { IsStopped: false, Engine.State.MachineVersion: >= EntityRequests.LongCallsVersion } leader
+            && leader.Progress.Applied.LeaderEpoch == leader.Epoch)
         {
             shard.Read(tables => refusal = RefusalOfKey(leader, key) ?? Serve(tables, leader.Epoch));
         }

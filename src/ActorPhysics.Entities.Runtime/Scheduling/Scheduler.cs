@@ -153,12 +153,16 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         settlement.Attempts = attempt.Item.Attempts + (result.IsPostponed || attempt is { IsLogged: false, Item.Ending: not Ending.None } ? 0u : 1u);
         settlement.Attempt = attempt.IsLogged ? attempt.Record : null;
         settlement.IsFenced &= attempt.IsLogged;
+        ReportedRuns.NoteIn(result, attempt);
         if (settlement.Kind == SettlementKind.Retry)
         {
             // The shard keeps the last reason, so the log needs each only once. That of an erased entity must not reach it.
             bool isNews = settlement.Reason != attempt.Item.LastFailure && attempt.Item.AfterErasure == 0;
             settlement.Reason = isNews ? settlement.Reason : "";
             settlement.RetryAt = time.UnixMilliseconds + (ulong)Math.Ceiling(PauseAfter(attempt, result, time).TotalMilliseconds);
+
+            // Health measures a call's delay from this time, and a pause that its function has asked for is none.
+            settlement.SentAt = result.ReplacesBackoff ? settlement.RetryAt : settlement.SentAt;
         }
 
         return settlement;

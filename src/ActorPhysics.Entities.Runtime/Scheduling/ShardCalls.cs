@@ -33,7 +33,7 @@ internal sealed class ShardCalls(
         OwedItem[] retries = Sample(LaneState.Waiting);
 
         // Retries are not ranked by age, so the first ones do not speak for the others. Under a limit, the oldest call may only wait its turn.
-        if (retries.Length == SampledLanes && policy.MaxRunningPerKey is null)
+        if (retries.Count(call => HeadSince(call) <= now) == SampledLanes && policy.MaxRunningPerKey is null)
         {
             return queue.Oldest;
         }

@@ -17,8 +17,6 @@ namespace ActorPhysics.Entities.Processes;
 /// </summary>
 internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore store, StepSends sends)
 {
-    public const string AnswersPrefix = "answer ";
-
     // What one commit sends, unless a single item is larger.
     private const int BatchBytes = 64 * 1024;
 
@@ -45,7 +43,7 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
         _ => row.Phase == FanOutPhase.Won,
     };
 
-    private string OwnAnswersPrefix => $"{AnswersPrefix}{row.Tag:x16} ";
+    private string OwnAnswersPrefix => $"{StepItems.AnswersPrefix}{row.Tag:x16} ";
 
     public static string KeyOfLeft(ulong tag) => $"left {tag:x16}";
 
@@ -103,12 +101,16 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
     /// <summary>Removes the held answers from an index on, as far as they are enumerated. Each has the cause of the work that follows.</summary>
     public async IAsyncEnumerable<Send> TakeAsync(int from)
     {
-        await foreach (Item held in store.Main.ReadAsync(OwnAnswersPrefix, KeyOfAnswer(from)).ConfigureAwait(true))
+        // Mostly only this one is wanted. A scan would run on through the deleted requests of all earlier children, until RocksDB compacts them.
+        if (await store.Main.FindAsync(KeyOfAnswer(from), Send.Parser).ConfigureAwait(true) is { } first)
         {
-            string key = held.Key.ToStringUtf8();
-            store.Main.Set(key, row: null);
-            row.Taken = int.Parse(key.AsSpan(OwnAnswersPrefix.Length), CultureInfo.InvariantCulture) + 1;
-            row.Held--;
+            RemoveAnswer(from);
+            yield return first;
+        }
+
+        await foreach (Item held in store.Main.ReadAsync(OwnAnswersPrefix, KeyOfAnswer(from + 1)).ConfigureAwait(true))
+        {
+            RemoveAnswer(int.Parse(held.Key.Span[OwnAnswersPrefix.Length..], CultureInfo.InvariantCulture));
             yield return StepMap.Decode(held, Send.Parser);
         }
     }
@@ -177,6 +179,13 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
         }
     }
 
+    private void RemoveAnswer(int index)
+    {
+        store.Main.Set(KeyOfAnswer(index), row: null);
+        row.Taken = index + 1;
+        row.Held--;
+    }
+
     private string KeyOfRequest(int index) => $"request {row.Tag:x16} {index:D7}";
 
     private string KeyOfAnswer(int index) => $"{OwnAnswersPrefix}{index:D7}";
@@ -232,7 +241,8 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
         {
             send.Entity = StepItems.KeyOfChild(row, item);
             send.WantsAnswer = true;
-            send.Message = new StepSignal(item.Tag, sends.Self.ToStringUtf8(), item.Nonce).ToMessage(StepSignal.Start, row.Context);
+            var start = new StepSignal(item.Tag, sends.Self.ToStringUtf8(), item.Nonce, HasGivenId: row.HasGivenId);
+            send.Message = start.ToMessage(StepSignal.Start, row.Context);
             send.Message.Parts.Add(request);
             store.Main.Set(KeyOfRequest(item.Index), request);
             store.Children.Set(KeyOfLink(item), new Send { Entity = send.Entity });

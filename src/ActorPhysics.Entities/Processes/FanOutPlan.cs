@@ -74,7 +74,7 @@ internal sealed partial class FanOutPlan
     /// <param name="id">Null to derive the ids.</param>
     public FanOutPlan Running(Type child, string? id = null)
     {
-        EntityType type = _context.Type.Types.Require(child);
+        EntityType type = RequireRegistered(child);
         if (type.Process?.FindStart(TypeShape.NameOf(_request))?.Answer!.Message != _request)
         {
             throw new InvalidOperationException($"To be a child, {child.Name} must be a process with Step Start({_request.Name} request).");
@@ -122,6 +122,19 @@ internal sealed partial class FanOutPlan
     }
 
     private static EntityException TooLarge(string reason) => new(EntityFailure.TooLarge, reason);
+
+    /// <summary>This build has the step, so no retry on another node and no wait for a deployment would help.</summary>
+    private EntityType RequireRegistered(Type child)
+    {
+        try
+        {
+            return _context.Type.Types.Require(child);
+        }
+        catch (EntityException unknown) when (unknown.Failure == EntityFailure.UnknownRequest)
+        {
+            throw new InvalidOperationException($"The child {child.Name} is not registered. Call AddEntity<{child.Name}>.", unknown);
+        }
+    }
 
     private FanOutWait For(long count, Send[] requests)
     {

@@ -43,8 +43,6 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
             case StepSignal.Resume:
                 OnPutBack(signal.Awaited ?? []);
                 break;
-            default:
-                throw new RefusedException("The process was deleted with answers that no step or handler had got. They were too large to hand on.");
         }
 
         return ByteString.Empty;
@@ -110,6 +108,8 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
             throw new RefusedException($"'{context.Type.Name}/{context.Id}' {stage} already, so it cannot start as a child.");
         }
 
+        // A parent that is put back repeats the start, perhaps long after this child has gone.
+        context.Outcome.KeepsReceipt = true;
         Work.Process.Parent = new ParentRow
         {
             Key = signal.Parent,

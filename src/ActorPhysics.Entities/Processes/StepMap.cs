@@ -14,6 +14,11 @@ internal sealed class StepMap(string name, EntityItems items)
     private CollectionView? _view = items.Find(name);
     private bool _isCleared;
 
+    public bool Exists => items.Find(name) is not null;
+
+    /// <summary>The items that this run has removed.</summary>
+    public IEnumerable<Item> Removals => _edits?.Values.Where(static edit => edit.Value.IsEmpty) ?? [];
+
     private CollectionView View => _view ??= CollectionView.Of(new CollectionRow { Name = name });
 
     /// <exception cref="EntityException">An import has damaged the item.</exception>

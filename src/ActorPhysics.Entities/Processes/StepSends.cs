@@ -32,14 +32,12 @@ internal sealed class StepSends(HandlerContext context)
     /// <summary>Gives an answer that was held to the handler of late answers.</summary>
     public void AddLate(Send held)
     {
-        if (IsWanted(held))
+        if (!StepTags.NeedsNoHandler(held.Message) || context.Type.FindHandler(held.Message.Name) is { HasMethod: true })
         {
             held.Entity = Self;
             Add(held);
         }
     }
-
-    public bool IsWanted(Send held) => !StepTags.NeedsNoHandler(held.Message) || context.Type.FindHandler(held.Message.Name) is { HasMethod: true };
 
     /// <param name="areErased">Whether they are work from before an erasure.</param>
     public void Flush(bool areErased)

@@ -9,7 +9,9 @@ namespace ActorPhysics.Entities.Processes;
 /// <param name="Nonce">A child replies to its start with it.</param>
 /// <param name="IsRepeat">The child may have told its end before.</param>
 /// <param name="Awaited">The tags of the requests that a put-back has brought along.</param>
-internal sealed record StepSignal(ulong Tag = 0, string? Parent = null, ulong Nonce = 0, bool IsRepeat = false, ulong[]? Awaited = null)
+/// <param name="HasGivenId">In a start: the step has named the child, so other starts may have had the same id.</param>
+internal sealed record StepSignal(
+    ulong Tag = 0, string? Parent = null, ulong Nonce = 0, bool IsRepeat = false, ulong[]? Awaited = null, bool HasGivenId = false)
 {
     // To a child. The start is a question, whose one part is the request.
     public const string Start = StepItems.StartMessage;
@@ -21,8 +23,7 @@ internal sealed record StepSignal(ulong Tag = 0, string? Parent = null, ulong No
     public const string Ended = "$step-ended";
 
     // From a process to itself.
-    public const string Next = "$step-next";
-    public const string Dropped = "$step-dropped";
+    public const string Next = StepItems.NextMessage;
 
     // Timers.
     public const string Watch = "$step-watch";
@@ -30,7 +31,7 @@ internal sealed record StepSignal(ulong Tag = 0, string? Parent = null, ulong No
 
     private static readonly Handler Codec = new(typeof(StepSignal)) { Name = StepDue.MessageName };
 
-    public static bool IsName(string name) => name is Start or Cancel or Probe or Started or Ended or Next or Dropped or Watch or Resume;
+    public static bool IsName(string name) => name is Start or Cancel or Probe or Started or Ended or Next or Watch or Resume;
 
     public static Handler? FindHandler(string name) => IsName(name) ? Codec : null;
 

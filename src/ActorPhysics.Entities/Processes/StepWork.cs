@@ -4,6 +4,7 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Processes;
 
@@ -11,10 +12,8 @@ namespace ActorPhysics.Entities.Processes;
 /// The fan-outs, the cancellable calls and the parent of a process, during one run of a handler. It runs no code of the application, so it also
 /// serves a deletion without a handler. See docs/design/children.md.
 /// </summary>
-internal sealed class StepWork(HandlerContext context)
+internal sealed partial class StepWork(HandlerContext context)
 {
-    private const int MaxBytesReadInDeletion = 16 * 1024 * 1024;
-
     private static readonly TimeSpan ShortestWatch = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LongestWatch = TimeSpan.FromDays(1);
 
@@ -37,12 +36,17 @@ internal sealed class StepWork(HandlerContext context)
     /// <summary>Adds what an expiry or an operator's deletion means for the calls, the children and the parent.</summary>
     public static async ValueTask AddToDeletionAsync(Outcome deletion, EntityType type, string id, EntityItems? items, HandlerServices services)
     {
-        if (items?.Find(StepItems.Main) is null)
+        if (items is null || (items.Find(StepItems.Main) ?? items.Find(StepItems.Children)) is null)
         {
             return;
         }
 
-        var context = new HandlerContext(type, id, now: default, exists: true, state: new object()) { Items = items, Entities = services.Entities };
+        var context = new HandlerContext(type, id, now: default, exists: true, state: new object())
+        {
+            Items = items,
+            Entities = services.Entities,
+            Logger = services.Flows.Logger,
+        };
         context.Outcome.Deleted = true;
         context.Outcome.Erases = deletion.Erases;
         var work = new StepWork(context);
@@ -59,6 +63,7 @@ internal sealed class StepWork(HandlerContext context)
         }
 
         deletion.Sends.Add(context.Outcome.Sends);
+        deletion.ReleasesAnswers = context.Outcome.ReleasesAnswers;
     }
 
     public async ValueTask LoadAsync()
@@ -184,7 +189,7 @@ internal sealed class StepWork(HandlerContext context)
     public async ValueTask FinishAsync(bool isWaiting, ServiceAnswer? end)
     {
         // A unit test has no version, and a new shard has version 1 for a moment.
-        if (context.Source.MachineVersion is > 1 and < EntityRequests.LongCallsVersion && _store.HasChanged)
+        if (context.Source.MachineVersion is > 1 and < EntityRequests.LongCallsVersion && (_store.HasChanged || context.Outcome.KeepsReceipt))
         {
             throw new EntityException(
                 EntityFailure.UnknownRequest, "CallAll, Run, RunAll and CancelOnLeave work once all replicas of the shard run this release.");
@@ -197,7 +202,7 @@ internal sealed class StepWork(HandlerContext context)
 
         if (_deleted is not null)
         {
-            await ReleaseDeletedAnswersAsync(_deleted).ConfigureAwait(true);
+            await FinishDeletionAsync(_deleted).ConfigureAwait(true);
         }
 
         _sends.Flush(context.Outcome.Erases);
@@ -265,21 +270,24 @@ internal sealed class StepWork(HandlerContext context)
         }
     }
 
-    /// <summary>The held answers go with the collections, so this commit is the last that can hand them on.</summary>
-    private async ValueTask ReleaseDeletedAnswersAsync(StepStore deleted)
+    /// <summary>The held answers may be too many for one commit, so the machine hands them on.</summary>
+    private async ValueTask FinishDeletionAsync(StepStore deleted)
     {
-        long unread = MaxBytesReadInDeletion;
-        await foreach (Item item in deleted.Main.ReadAsync(FanOut.AnswersPrefix).ConfigureAwait(true))
+        if (await deleted.Main.ReadAsync(StepItems.AnswersPrefix).AnyAsync().ConfigureAwait(true))
         {
-            Send held = StepMap.Decode(item, Send.Parser);
-            unread -= item.Value.Length;
-            if (unread < 0 || (_sends.IsWanted(held) && _sends.Bytes + held.CalculateSize() > EntityRequests.MaxValueBytes))
-            {
-                _sends.AddAsNew(new Send { Entity = _sends.Self, Message = new StepSignal().ToMessage(StepSignal.Dropped, held.Message.Context) });
-                return;
-            }
+            IEnumerable<ByteString> taken = deleted.Main.Removals.Where(HeldAnswers.IsOne).Select(static item => item.Key);
+            context.Outcome.ReleasesAnswers = new AnswerRelease { Taken = { taken } };
+        }
 
-            _sends.AddLate(held);
+        if (context is { Outcome.Erases: true, Logger: { } logger } && deleted.Children.Exists)
+        {
+            ChildrenStay(logger, context.Type.Name, context.Id);
         }
     }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Erasing {Type}/{Id} does not erase the child processes that it has started. Unless a step has named them, their ids begin with "
+            + "its id and a colon")]
+    private static partial void ChildrenStay(ILogger logger, string type, string id);
 }

@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
@@ -68,6 +69,16 @@ internal sealed class TesterSteps
         return next;
     }
 
+    /// <summary>Does for a deletion what <see cref="HeldAnswers"/> does.</summary>
+    public void ReleaseAnswers(Outcome outcome, TesterItems before)
+    {
+        if (outcome is { ReleasesAnswers: { } release, Erases: false })
+        {
+            IEnumerable<Item> held = before.Of(StepItems.Main).Where(HeldAnswers.IsOne).ExceptBy(release.Taken, static item => item.Key);
+            _own.AddRange(held.Select(static item => StepMap.Decode(item, Send.Parser).Message));
+        }
+    }
+
     public void Apply(Message handled, Outcome outcome)
     {
         _own.RemoveAll(each => ReferenceEquals(each, handled));
@@ -77,7 +88,7 @@ internal sealed class TesterSteps
         {
             switch (send.Message)
             {
-                case { Name: StepSignal.Next or StepSignal.Dropped }:
+                case { Name: StepSignal.Next }:
                 case { } late when StepTags.IsLate(late.StepTag):
                     _own.AddRange(send.AfterErasure == 0 ? [send.Message] : []);
                     break;

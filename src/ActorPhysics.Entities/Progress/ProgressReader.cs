@@ -29,8 +29,7 @@ internal sealed class ProgressReader(EntityCaller caller, ByteString key, ReadGa
         ReadAsync<string>(Parse(after), lines => [PieceJson.ToArray(lines.Span)], cancellation);
 
     /// <summary>Calls that have ended are opened past the limit.</summary>
-    public static bool IsValid(ProgressCursor cursor) =>
-        cursor is { EndedThrough: <= EntityRequests.MaxTime, CameAt: <= EntityRequests.MaxTime, Open.Count: <= 2 * MaxOpenCalls };
+    public static bool IsValid(ProgressCursor cursor) => cursor.Open.Count <= 2 * MaxOpenCalls;
 
     private static ProgressCursor? Parse(string? token)
     {

@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Progress;
 /// <summary>
 /// Keeps the pieces of one run of a function, and copies them to whichever node leads the entity's shard. Thread-safe. See docs/design/progress.md.
 /// </summary>
-internal sealed class ProgressReporter(EntityCaller caller, ByteString key, ProgressSource source) : IDisposable
+internal sealed class ProgressReporter(EntityCaller caller, RunningCall call, ProgressSource source) : IDisposable
 {
     public const int BatchBytes = 32 * 1024;
 
@@ -30,14 +30,14 @@ internal sealed class ProgressReporter(EntityCaller caller, ByteString key, Prog
     /// <summary>Null if nobody may read what the attempt reports. Dispose of it when the function has ended.</summary>
     public static ProgressReporter? Begin(EffectDelivery delivery)
     {
-        if (delivery.Call is not RunningCall { Item: { AfterErasure: 0 } item, Entities.Caller: var caller })
+        if (delivery.Call is not RunningCall { Item: { AfterErasure: 0 } item, Entities.Caller: var caller } call)
         {
             return null;
         }
 
-        var reporter = new ProgressReporter(caller, item.Call.Key, new ProgressSource
+        var reporter = new ProgressReporter(caller, call, new ProgressSource
         {
-            Run = (uint)caller.Runtime.NextId(),
+            Run = (uint)caller.Runtime.NextId() | 1,
             Lane = ByteString.CopyFrom(OwedKeys.Lane(item.Call.Key.Span, item)),
             Number = item.Number,
             Destination = item.Queue,
@@ -67,6 +67,7 @@ internal sealed class ProgressReporter(EntityCaller caller, ByteString key, Prog
 
             if (_buffer is null)
             {
+                call.ProgressRun = source.Run;
                 _buffer = caller.Progress.Buffers.Open();
                 caller.Runtime.Post(() => _ = RunAsync(_buffer));
             }
@@ -98,7 +99,7 @@ internal sealed class ProgressReporter(EntityCaller caller, ByteString key, Prog
 
     private async Task SendAsync(PieceBuffers.Buffer buffer)
     {
-        var report = new ReportProgress { Key = key, Source = source };
+        var report = new ReportProgress { Key = call.Item.Call.Key, Source = source };
         long answeredAt = caller.Clock.GetTimestamp();
         while (TimeSinceClose() is var closed && !(closed >= ProgressTimes.Retention))
         {
@@ -115,17 +116,16 @@ internal sealed class ProgressReporter(EntityCaller caller, ByteString key, Prog
 
             answeredAt = caller.Clock.GetTimestamp();
             report.Offset = ack.Offset;
-            report.End ??= ack.End;
             bool isComplete = report.IsLast && ack.Offset == slice.End;
-            if (ack.IsDismissed || (isComplete && report.End is not null && caller.Progress.Buffers.IsCrowded))
+            if (ack.IsDismissed || (isComplete && ack.IsSettled && caller.Progress.Buffers.IsCrowded))
             {
                 return;
             }
 
             if (isComplete)
             {
-                // Readers hear of the call's end only after this attempt has, so it asks often at first.
-                bool expectsEnd = report.End is null && closed < ProgressTimes.Heartbeat;
+                // A report has the leader look for the call's end and tell its readers, so they come often at first.
+                bool expectsEnd = !ack.IsSettled && closed < ProgressTimes.Heartbeat;
                 await DelayAsync(expectsEnd ? ShortestPause + closed!.Value : ProgressTimes.Heartbeat).ConfigureAwait(false);
             }
             else if (ack.Offset == slice.End && slice.Lines.Length < BatchBytes)

@@ -25,6 +25,9 @@ internal sealed class RunningCall(EntityClient entities, OwedItem item, Func<Byt
 
     public bool WasInterrupted => _isCancelled && _hasListener;
 
+    /// <summary>The <see cref="ProgressSource.Run"/> under which the attempt reports progress; 0 until it does.</summary>
+    public uint ProgressRun { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     // Neither has a timer, so neither needs to be disposed of.
     private CancellationTokenSource Abortion { get; } = new();
 

@@ -140,8 +140,10 @@ internal sealed class EntityType
 
     public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name) ?? (IsProcess ? StepSignal.FindHandler(name) : null);
 
-    /// <summary>Whether it is a reply after a time-out, for which the class has no handler and needs none.</summary>
-    public bool Ignores(Message message) => Questions.IsLateAnswer(message) && FindHandler(message.Name) is null;
+    /// <summary>Whether it is a late answer for which the class has no handler and needs none.</summary>
+    public bool Ignores(Message message) =>
+        (Questions.IsLateAnswer(message) || (StepTags.IsLate(message.StepTag) && StepTags.NeedsNoHandler(message)))
+        && FindHandler(message.Name) is null;
 
     public Handler HandlerNamed(string name) => FindHandler(name) ?? throw NoHandler(name);
 

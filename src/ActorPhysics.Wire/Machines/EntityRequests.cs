@@ -161,7 +161,7 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            int needed = outcome.Settles is not null ? LongCallsVersion
+            int needed = outcome is { Settles: not null } or { KeepsReceipt: true } or { ReleasesAnswers: not null } ? LongCallsVersion
                 : NeedsKeptStateVersion(outcome) ? KeptStateVersion
                 : NeedsProcessVersion(outcome) ? ProcessVersion
                 : NeedsTombstoneVersion(outcome) ? TombstoneVersion

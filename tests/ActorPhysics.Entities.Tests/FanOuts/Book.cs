@@ -12,7 +12,7 @@ internal sealed record Bind(string Text) : IRequest<string>, IHasSubject
 internal sealed record AddPages(params string[] Texts);
 
 /// <param name="Way">What the step waits for.</param>
-internal sealed record Publish(string Way, int AtOnce = 2, bool Stops = false, bool Cancels = false);
+internal sealed record Publish(string Way, int AtOnce = 2, bool Stops = false, bool Cancels = false, int Days = 1);
 
 internal sealed record Act(string What);
 
@@ -76,7 +76,7 @@ internal sealed class Book : EarlierBook
 
     private Step Work()
     {
-        (string way, int atOnce, bool stops, bool cancels) = State.Order;
+        (string way, int atOnce, bool stops, bool cancels, int days) = State.Order;
         Print[] prints = [.. State.Texts.Select(text => new Print(text))];
         Step step = way switch
         {
@@ -89,11 +89,17 @@ internal sealed class Book : EarlierBook
             _ => RunAll<Sheet>(Pages, then: Done, each: Keep, atOnce),
         };
         step = stops ? step.StopOnFailure() : step;
-        return (cancels ? step.CancelOnLeave() : step).Or(When(IsWithdrawn, then: Withdrawn)).Or(After(TimeSpan.FromDays(1), then: Lapsed));
+        return (cancels ? step.CancelOnLeave() : step).Or(When(IsWithdrawn, then: Withdrawn)).Or(After(TimeSpan.FromDays(days), then: Lapsed));
     }
 
     private void Keep(Answer<Print, string> answer)
     {
+        if (answer.Reply == "PULP")
+        {
+            Delete();
+            return;
+        }
+
         Prints.Add(TextOf(answer));
         if (Pages.Count < 10)
         {

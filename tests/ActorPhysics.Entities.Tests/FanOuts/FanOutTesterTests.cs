@@ -31,16 +31,17 @@ public sealed class FanOutTesterTests
     }
 
     [Fact]
-    public async Task A_deletion_says_that_it_cannot_hand_on_all_answers()
+    public async Task A_deletion_hands_on_all_answers()
     {
         await _book.AskAsync(new AddPages("a", "a", "a"));
         await _book.AskAsync(new Publish("children", Cancels: true));
         await _book.AnswerAsync(new Answer<Print, string>(new Print("a"), Large));
         await _book.AnswerAsync(new Answer<Print, string>(new Print("a"), Large));
 
-        await Assert.ThrowsAsync<RefusedException>(() => _book.AskAsync(new Act("delete")));
+        await _book.AskAsync(new Act("delete"));
 
-        Assert.Equal(("late 250000", _book.Messages[2].Id), (Assert.Single(_book.State!.Seen), Assert.Single(_book.CancelledChildren)));
+        Assert.Equal(["late 250000", "late 250000"], _book.State!.Seen, StringComparer.Ordinal);
+        Assert.Equal(_book.Messages[2].Id, Assert.Single(_book.CancelledChildren));
     }
 
     [Theory]

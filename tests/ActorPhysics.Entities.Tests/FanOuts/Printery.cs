@@ -40,6 +40,9 @@ internal sealed class Printery
 
     public List<string> DeadLetters { get; } = [];
 
+    /// <summary>The name of the messages that become dead letters without being handled.</summary>
+    public string? GivesUp { get; set; }
+
     public int LargestCommitBytes { get; set; }
 
     public EntityTables Tables => Shard.Machine.Tables;
@@ -52,11 +55,30 @@ internal sealed class Printery
 
     public static string TextOf(OwedItem call) => JsonElement.Parse(call.Call.Message.Json.Span).EnumerateObject().First().Value.GetString()!;
 
-    public void Deploy(Type book)
+    public void Deploy(Type book, bool hasSheets = true)
     {
         _build = new EntityTypes();
         _build.Add(book, "book");
-        _build.Add(typeof(Sheet), "sheet");
+        if (hasSheets)
+        {
+            _build.Add(typeof(Sheet), "sheet");
+        }
+    }
+
+    /// <summary>Returns what puts the book back as it is now, without its timers.</summary>
+    public Action Export()
+    {
+        EntityRow row = Tables.RowOf(BookKey.Span);
+        var back = new PutBack { Token = 1, ReplacesCollections = true, ReplacesTimers = true };
+        back.Collections.Add(row.Collections.Select(each =>
+            new CollectionEdits { Name = each.Name, IsList = each.IsList, Items = { ItemRows.ReadAll(Tables, BookKey, each) } }));
+        var outcome = new Outcome { PutBack = ProcessRepair.Complete(_build.Require("book"), "a", ByteString.Empty, row.State, back) };
+        return () =>
+        {
+            EntityRequest request = Shard.RequestOf("book/a", outcome);
+            outcome.State = row.State;
+            Assert.Equal(Verdict.Done, Shard.Apply(request));
+        };
     }
 
     public Task AskAsync(object request) => HandleAsync(new EntityCall { Key = BookKey, Message = Encode(request) }, new Origin(), id: null);
@@ -145,6 +167,11 @@ internal sealed class Printery
 
     private async Task<AttemptResult?> TryDeliverAsync(Attempt attempt)
     {
+        if (attempt.Item.Call.Message.Name == GivesUp)
+        {
+            return AttemptResult.Dead("The method throws.");
+        }
+
         ServiceAnswer reply;
         try
         {
@@ -167,6 +194,11 @@ internal sealed class Printery
     {
         EntityType type = _build.Find(call.Key.Span)!;
         EntityRow row = Tables.RowOf(call.Key.Span);
+        if (call.Message.Name == StepSignal.Start && Receipts.FirstReply(Tables, call.Key.Span, row, origin, out _) is { } first)
+        {
+            return first.Json;
+        }
+
         var services = new HandlerServices(Application: null, TimeProvider.System)
         {
             Source = new(Shard.State.MachineVersion, origin, id),

@@ -2,7 +2,9 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
@@ -100,6 +102,68 @@ public sealed class LoggedAttemptTests
 
         Assert.True(AnswerIn(After(1000)).HasBody);
         Assert.Equal((0, 1), (_shard.Queue("model").Pending, _shard.Queue(OwedQueues.Messages).Pending));
+    }
+
+    [Theory]
+    [InlineData("fails")]
+    [InlineData("is refused")]
+    [InlineData("is lost")]
+    public void A_success_that_comes_during_the_next_attempt_is_the_answer_once_that_has_ended(string fate)
+    {
+        Attempt lost = Begin(Logged);
+        Assert.Empty(After(SilenceMs));
+        Attempt next = Assert.Single(After(1000));
+
+        Report(lost, Reply());
+        Assert.Empty(ChangeLeader(Logged));
+        if (fate != "is lost")
+        {
+            var refusal = new AttemptResult(new Settlement { Answer = new ServiceAnswer { Refusal = "no" } }, DeliveryOutcome.Refused);
+            Report(next, fate == "fails" ? AttemptResult.Failed("cancelled") : refusal);
+        }
+
+        Assert.True(AnswerIn(After(SilenceMs)).HasBody);
+        Assert.Equal(0, _shard.Queue("model").Pending);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(20)]
+    public void A_call_is_late_only_from_the_end_of_the_pause_that_it_has_asked_for(int calls)
+    {
+        for (int i = 0; i < calls; i++)
+        {
+            Call($"chat/{i}");
+            Report(Assert.Single(Lead(Logged)), AttemptResult.Failed("busy") with { RetryAfter = TimeSpan.FromHours(1), ReplacesBackoff = true });
+        }
+
+        _shard.Wait(3_000_000);
+        Assert.Null(_shard.Calls.FindDelay(_shard.Queue("model")));
+
+        _shard.Wait(3_000_000);
+        Assert.NotNull(_shard.Calls.FindDelay(_shard.Queue("model")));
+    }
+
+    [Theory]
+    [InlineData("is silent", null)]
+    [InlineData("reports", 7u)]
+    [InlineData("is lost", ReportedRuns.Unknown)]
+    [InlineData("loses its leader", ReportedRuns.Unknown)]
+    public void The_end_of_a_cancelled_call_is_listed_if_its_attempt_may_have_reported_progress(string fate, uint? run)
+    {
+        Attempt attempt = Begin(fate == "loses its leader" ? Plain : Logged);
+        attempt.Call = new RunningCall(null!, attempt.Item, _ => Task.CompletedTask, _ => { }) { ProgressRun = run ?? 0 };
+        _shard.Commit("chat/a", TestShard.Sending(new Send { Cancel = "turn" }));
+        if (fate is "is silent" or "reports")
+        {
+            Report(attempt, AttemptResult.Failed("stopped"));
+        }
+
+        ChangeLeader(_shard.Policy);
+        After(SilenceMs);
+
+        Assert.Equal(0, _shard.Queue("model").Pending);
+        Assert.Equal(run, CallEndsFeature.Read(_shard.Machine.Tables, "chat/a"u8).Rows.SingleOrDefault()?.Run);
     }
 
     [Fact]

@@ -78,13 +78,13 @@ internal static class DeadLetters
 
             Remove(tables, key);
             change = change with { Changed = change.Changed + 1 };
-            if (action == DeadLetterAction.Drop)
+            if (action == DeadLetterAction.Drop && !IsAwaitedByFanOut(tables, key, dead))
             {
                 Drop(tables, EntityKeys.EntityOf(key), dead.Item);
             }
             else
             {
-                Requeue(tables, context, EntityKeys.EntityOf(key), dead, isForced: action == DeadLetterAction.ForceRequeue);
+                Requeue(tables, context, EntityKeys.EntityOf(key), dead, isForced: action != DeadLetterAction.Requeue);
             }
         }
 
@@ -99,6 +99,11 @@ internal static class DeadLetters
 
     private static bool CanBeRequeued(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead) =>
         !dead.IsAnswered && !DeadLetterErasures.IsOfErased(tables, key, dead);
+
+    /// <summary>Nothing else would move the fan-out on, so a drop sends this message again. It does nothing if the fan-out has ended.</summary>
+    private static bool IsAwaitedByFanOut(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead) =>
+        dead.Item.Call.Message?.Name == StepItems.NextMessage && CanBeRequeued(tables, key, dead)
+        && tables.Rows.ReadHead(EntityKeys.EntityOf(key)).Collections.Any(static each => each.Name == StepItems.Main);
 
     /// <summary>A message whose receiver has answered that it cannot know has no time of sending any more.</summary>
     private static bool IsBeyondReceipts(DeadRow dead, LogTime now) =>

@@ -22,6 +22,11 @@ internal static class LoggedAttempts
             case SettlementKind.Checkpoint:
                 SaveCheckpoint(tables, context, key, lane, settlement);
                 return false;
+            case SettlementKind.Done when lane.Head.Running is not null && IsLateSuccess(lane.Head, settlement):
+                // The call keeps its lane and its place under a limit until the running attempt has ended.
+                lane.Head.LateSuccess = settlement;
+                tables.Put(key, lane);
+                return false;
             default:
                 return TryEnd(context, lane.Head, settlement);
         }
@@ -32,10 +37,17 @@ internal static class LoggedAttempts
         ? call.Running is null && call.Attempts + 1 == attempt.Number && HasCurrentToken(attempt, now)
         : attempt.Equals(call.Running);
 
-    /// <summary>Whether an attempt that was given up has succeeded after all, and no other has taken its place.</summary>
-    public static bool IsLateSuccess(OwedItem call, Settlement end) => call.Running is null
-        && end is { Kind: SettlementKind.Done, Attempt.Serial: > 0 } and ({ Answer: null or { HasBody: true } } or { HasLostReply: true })
-        && end.Attempt.Serial <= call.Starts;
+    /// <summary>Whether an attempt that was given up has succeeded after all, and is the first to do so.</summary>
+    public static bool IsLateSuccess(OwedItem call, Settlement end) => call.LateSuccess is null && IsSuccess(end)
+        && end.Attempt.Serial <= call.Starts && end.Attempt.Serial != call.Running?.Serial;
+
+    /// <summary>The end that counts for a call whose attempt has ended.</summary>
+    public static Settlement TakeBestEnd(OwedItem call, Settlement end)
+    {
+        Settlement? late = call.LateSuccess;
+        call.LateSuccess = null;
+        return late is null || (IsSuccess(end) && !end.HasLostReply) ? end : late;
+    }
 
     /// <summary>False if the call has this checkpoint or a later one, or if its entity is erased.</summary>
     public static bool LacksCheckpoint(EntityTables tables, OwedItem call, Settlement checkpoint) =>
@@ -46,6 +58,9 @@ internal static class LoggedAttempts
     public static Settlement InDoubt(OwedItem call, string reason) => call.Call.AnswerToken == 0
         ? new Settlement { Kind = SettlementKind.Dead, Reason = DeadLetters.Describe(call, reason) }
         : new Settlement { Answer = new ServiceAnswer { Failure = reason } };
+
+    private static bool IsSuccess(Settlement end) =>
+        end is { Kind: SettlementKind.Done, Attempt.Serial: > 0 } and ({ Answer: null or { HasBody: true } } or { HasLostReply: true });
 
     private static bool HasCurrentToken(LoggedAttempt attempt, Coordinate now) =>
         attempt.Group == now.Group.Value && attempt.LeaderEpoch == now.LeaderEpoch.Value;
@@ -91,7 +106,7 @@ internal static class LoggedAttempts
         }
 
         call.Running = null;
-        if (end.Kind != SettlementKind.Retry)
+        if (end.Kind != SettlementKind.Retry || call.LateSuccess is not null)
         {
             call.Checkpoint = ByteString.Empty;
         }

@@ -97,6 +97,8 @@ internal static class Sends
             Tombstones.NoteRemoval(tables, context);
         }
 
+        HeldAnswers.ContinueAfter(tables, context, item);
+        CallEndsFeature.Note(tables, context, entity, item);
         if (Questions.IsQuestion(item))
         {
             Questions.Conclude(tables, context, entity, item, end);

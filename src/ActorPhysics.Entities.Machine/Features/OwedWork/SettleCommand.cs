@@ -69,6 +69,8 @@ internal static class SettleCommand
 
         Places.Leave(tables, context, lane);
         OwedItem item = lane.Head;
+        end = LoggedAttempts.TakeBestEnd(item, end);
+        CallEndsFeature.NoteRun(context, item, end);
         item.Attempts = Math.Max(item.Attempts, end.Attempts);
         item.SentAt = end.IsInDoubt ? 0 : Math.Max(item.SentAt, end.SentAt);
 

@@ -56,7 +56,9 @@ internal static class Receipts
         return hasExpiredInTest ? null : receipt;
     }
 
-    public static void Record(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, CallReply reply, in ApplyContext context)
+    /// <param name="isKept">Whether the receipt never expires.</param>
+    public static void Record(
+        EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, CallReply reply, in ApplyContext context, bool isKept = false)
     {
         LogTime now = context.Time;
 
@@ -69,7 +71,7 @@ internal static class Receipts
             bool isMessage = origin.Receipt[0] == 'm';
             receipt.KeptThrough = tables.TestClock is not null && !isMessage ? now.UnixMilliseconds + KeyLifetimeMs : 0;
             tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), receipt);
-            if (tables.Store.Count > before && receipt.KeptThrough == 0)
+            if (tables.Store.Count > before && receipt.KeptThrough == 0 && !isKept)
             {
                 ulong lifetime = TransactionResults.IsLink(origin.Receipt.Span, context) ? TransactionResults.LinkLifetimeMs : KeyLifetimeMs;
                 ulong expiry = Math.Max(origin.SentAt, now.UnixMilliseconds) + lifetime + 1;

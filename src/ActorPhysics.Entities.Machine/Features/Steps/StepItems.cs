@@ -19,7 +19,13 @@ internal static class StepItems
     /// <summary>The question that starts a child.</summary>
     public const string StartMessage = "$step-start";
 
+    /// <summary>The message to itself by which a process goes on with a fan-out.</summary>
+    public const string NextMessage = "$step-next";
+
     public const string ProcessKey = "process";
+
+    /// <summary>Begins the key of each held answer, which is a <see cref="Send"/> without a receiver.</summary>
+    public const string AnswersPrefix = "answer ";
 
     private const int MaxShownChildren = 50;
     private const int IdentityBytesInId = 8;

@@ -38,6 +38,28 @@ public sealed class ChildTests
         Assert.Equal((6, 6), (_calls.Distinct().Count(), _calls.DistinctBy(each => each.Key, StringComparer.Ordinal).Count()));
     }
 
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task A_cluster_that_knows_only_the_erasure_of_a_child_does_not_start_it_again()
+    {
+        await using HostCluster former = await StartAsync(Host.Standalone);
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        await former.EntitiesOf(1).Get<Film>("a").AskAsync(new Shoot(HasChildren: true));
+        await HostCluster.UntilAsync(async () => await former.EntitiesOf(1).ReadChildrenAsync("film", "a").CountAsync() == 4);
+        ProcessLink fourth = await former.EntitiesOf(1).ReadChildrenAsync("film", "a").LastAsync();
+        string backup = Path.Combine(former.Folder, "night.backup");
+        string lines = Path.Combine(former.Folder, "lines.jsonl");
+        await former.SucceedsAsync("backup", backup);
+        await File.WriteAllTextAsync(lines, (await former.RunAsync("entities", "export", "film", "--backup", backup)).Output);
+
+        // It finds no entity, and leaves a tombstone as a restore does.
+        await cluster.RunAsync("entities", "delete", "scene", fourth.Id, "--force", "--erase");
+        await cluster.SucceedsAsync("entities", "import", lines, "--force");
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
+
+        Assert.Equal("012?45", await ClipsAsync(cluster));
+    }
+
     [Theory]
     [BothHosts]
     public async Task Parents_and_children_are_linked_and_hear_of_an_operators_deletion(Host host)
