@@ -95,6 +95,12 @@ internal sealed class EarlyDeliveries(Scheduler scheduler, OutboxPolicy policy)
     /// <summary>An earlier leader may have crashed in the handler, so only a leader's own requests qualify.</summary>
     private EntityCall? CallOf(ShardView view, Attempt attempt, AttemptResult result)
     {
+        // Only a settlement lists the end of a call for the readers of its progress.
+        if (attempt.Call is { ProgressRun: not 0 })
+        {
+            return null;
+        }
+
         ulong soon = view.Time.UnixMilliseconds + MarginMs;
         if (result.Settlement is not { Kind: SettlementKind.Done, HasLostReply: false, Answer: { } answer }
             || attempt is not { IsOwn: true, IsLocal: false, Followers.Count: 0 }
