@@ -9,6 +9,7 @@
 - { name: Entities, href: entities.md }
 - { name: Model your service, href: entities-modelling.md }
 - { name: Async code and time limits, href: entities-handlers.md }
+- { name: Where reads run, href: entities-reads.md }
 - { name: Maps and lists, href: entities-collections.md }
 - { name: Calls to other systems, href: entities-calls.md }
 - { name: Long and costly calls, href: entities-long-calls.md }
@@ -137,6 +138,7 @@
     - href: design/hot-keys.md
     - href: design/identity.md
     - href: design/journal.md
+    - href: design/local-reads.md
     - href: design/log-cache.md
     - href: design/levels.md
     - href: design/line-protocol.md

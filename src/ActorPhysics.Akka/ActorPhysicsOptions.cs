@@ -106,6 +106,9 @@ public sealed class ActorPhysicsOptions
     /// <summary>Refuses the transactions of clients that would run handlers in their own process. Off by default.</summary>
     public bool? HandlersOnNodesOnly { get; set; }
 
+    /// <summary>Whether this node serves its own callers' reads of entities from its replicas, and not from the leaders. On by default.</summary>
+    public bool? LocalReads { get; set; }
+
     /// <summary>How long an orderly stop waits for the running calls of entities, from 0 to 3,600. The default is 20.</summary>
     public int? DrainSeconds { get; set; }
 

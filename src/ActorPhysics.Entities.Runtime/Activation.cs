@@ -332,7 +332,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             EntityTables tables = replica.Machine<EntityMachine>().Tables;
             row = tables.Rows.ReadHead(key.Span);
             bool isCrowded = row.CalculateSize() > MaxRowBytes;
-            state = Runtime.States.Find(key, row.Version) ?? new StoredState(tables.Rows.WithState(key.Span, row).State);
+            state = Runtime.States.Load(tables, key, row);
             state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
             while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
             {

@@ -9,12 +9,14 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Makes a leader's requests for unique values. Clients of other nodes wait for them, so they do without the thread pool.</summary>
-internal sealed class ClaimClient(NodeCore node, EntityCaller ordinary)
+internal sealed class ClaimClient(NodeCore node, EntityCaller ordinary, ShardReaders readers)
 {
     private readonly Lazy<(OffPoolClient, EntityCaller)> _own = new(() =>
     {
         var connection = new OffPoolClient(node, ordinary.Client);
-        return (connection, new EntityCaller(connection.Client) { IsOfNode = true });
+        var caller = new EntityCaller(connection.Client) { IsOfNode = true };
+        caller.Local = readers.For(caller);
+        return (connection, caller);
     });
 
     /// <inheritdoc cref="UniqueValues.ClaimAsync"/>

@@ -51,6 +51,9 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
         _ => "SingleCall",
     };
 
+    /// <summary>Whether some work of <see cref="RunHandlers"/> runs a handler for a local read.</summary>
+    public static bool IsLocalRead(Action work) => work.Target is LocalCall;
+
     IEntityRuntime IEntityHost.Attach(NodeCore node) => new EntityRuntime(node, services, Client, RunHandlers);
 
     /// <summary>Checks that the registered entities can run, and adds their space unless the settings describe it.</summary>

@@ -28,7 +28,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>
 /// What a node's <see cref="EntityShard"/>s share, in every host, and the node loop's way to them. See docs/design/entities.md.
 /// </summary>
-internal sealed class EntityRuntime : IEntityRuntime
+internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
 {
     private readonly ConditionalWeakTable<HostedGroup, EntityShard> _shards = [];
     private readonly ConditionalWeakTable<ReplicaActor, ShardScheduler> _schedulers = [];
@@ -50,7 +50,9 @@ internal sealed class EntityRuntime : IEntityRuntime
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
         caller.MayBeLimited = node.Capacity.IsLimitedByKey;
-        Claims = new ClaimClient(node, caller);
+        Readers = new ShardReaders(node, this);
+        caller.Local = Readers.For(caller);
+        Claims = new ClaimClient(node, caller, Readers);
         Crashes = client.Crashes;
         _consumers = new ConsumerReports(caller);
         _absent = new AbsentConsumers(node, this, _consumers);
@@ -62,6 +64,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         Log = new HandlerLog(node);
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };
         Outboxes = new OutboxDesk(node.Loop, new Supervisor(node), node.Policies, host, node.Random);
+        PlanCacheExpiry();
         new StateSweep(node, this).Start();
         Schedules = [.. Types.Schedules.Select(each => new ScheduleDeclaration(node, this, each.Key, each.Value.Times))];
         Array.ForEach(Schedules, schedule => schedule.Start());
@@ -89,6 +92,7 @@ internal sealed class EntityRuntime : IEntityRuntime
 
     public EntityTypes Types { get; }
     public StateCache States { get; }
+    public ShardReaders Readers { get; }
     public HandlerServices Services { get; }
     public ReplySender Replies { get; }
     public PieceBuffers ProgressBuffers { get; } = new();
@@ -110,6 +114,13 @@ internal sealed class EntityRuntime : IEntityRuntime
         }
 
         scheduler.OnReplicaMoved();
+        Readers.Update(replica.Group);
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        States.DropUnused();
+        PlanCacheExpiry();
     }
 
     /// <summary>Has the shard's scheduler read the time of day now, and not only within a second.</summary>
@@ -197,6 +208,8 @@ internal sealed class EntityRuntime : IEntityRuntime
 
     /// <summary>Null if the group has no replica here. On the node loop.</summary>
     public EntityShard? FindShard(GroupId group) => Pause(group) is { } hosted ? ShardOf(hosted) : null;
+
+    private void PlanCacheExpiry() => Loop.SetTimer(Loop.Now + (_node.Options.Entities.ErasureDeadline / 3), this, tag: 0);
 
     private HostedGroup? Pause(GroupId group)
     {

@@ -1,4 +1,6 @@
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
@@ -20,6 +22,33 @@ internal sealed class StateCache(long maxBytes)
     // The least recently used comes first.
     private readonly LinkedList<Entry> _order = [];
     private long _bytes;
+    private int _period;
+
+    public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>The state of a row's head, from the cache or else from the store. On the replica's loop.</summary>
+    public StoredState Load(EntityTables tables, ByteString key, EntityRow head)
+    {
+        tables.ErasureListener ??= erased => Put(erased, version: 0, new StoredState(ByteString.Empty));
+        return Find(key, head.Version) ?? new StoredState(tables.Rows.WithState(key.Span, head).State);
+    }
+
+    /// <summary>
+    /// Drops what was not used since the last call. That ends the states of erasures that this node never applies, as after a shard has moved.
+    /// </summary>
+    public void DropUnused()
+    {
+        lock (_entries)
+        {
+            while (_order.First is { } oldest && oldest.ValueRef.Period != _period)
+            {
+                Unlink(oldest);
+                _entries.Remove(oldest.ValueRef.Key);
+            }
+
+            _period++;
+        }
+    }
 
     public StoredState? Find(ByteString key, ulong version)
     {
@@ -52,7 +81,7 @@ internal sealed class StateCache(long maxBytes)
 
         node ??= _entries[key] = new LinkedListNode<Entry>(new Entry { Key = key });
         long bytes = OverheadBytes + key.Length + ((long)BytesPerStoredByte * state.Bytes.Length);
-        node.Value = node.Value with { Version = version, State = state with { Items = null }, Bytes = bytes };
+        node.Value = node.Value with { Version = version, State = state with { Items = null }, Bytes = bytes, Period = _period };
         _order.AddLast(node);
         _bytes += bytes;
         while (_bytes > maxBytes && _order.First is { } oldest && oldest != node)
@@ -68,5 +97,5 @@ internal sealed class StateCache(long maxBytes)
         _bytes -= node.ValueRef.Bytes;
     }
 
-    private readonly record struct Entry(ByteString Key, ulong Version, StoredState State, long Bytes);
+    private readonly record struct Entry(ByteString Key, ulong Version, StoredState State, long Bytes, int Period);
 }

@@ -60,6 +60,9 @@ public sealed class ReplicaEngine
     }
 
     internal LineReplica Stepper => _replica;
+
+    /// <summary>The highest index that this replica knows to be committed. Its log may end before it.</summary>
+    internal LogIndex HeardCommitted => _replica.LatestCommit?.Frontier.Index ?? default;
     internal LockQueue Locks { get; }
     internal BlockedReads BlockedReads { get; }
     internal ReadServer Reads { get; }

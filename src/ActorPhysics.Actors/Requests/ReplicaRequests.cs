@@ -87,8 +87,12 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         replica.IsHalted ? Halted(replica) : command.EncodedBytes > maxCommandBytes ? TooLarge() : OfferDecoded(replica, command, token);
 
     /// <summary>Offers a linearizable query that this node has made itself. Null when the replica took it.</summary>
-    internal static RequestRefusal? OfferOwnQuery(ReplicaActor replica, ReadOnlySpan<byte> query, RequestToken token) =>
-        replica.IsHalted ? Halted(replica) : Answer(replica, replica.TryOfferRead(token, query, ReadLevel.Strong, ConsistencyLevel.StrongRead));
+    /// <param name="query">Empty to get only a read certificate.</param>
+    internal static RequestRefusal? OfferOwnQuery(ReplicaActor replica, ReadOnlySpan<byte> query, RequestToken token, KeyRange? scope = null)
+    {
+        ConsistencyLevel level = query.IsEmpty ? LevelRequests.CertificateOnly : ConsistencyLevel.StrongRead;
+        return replica.IsHalted ? Halted(replica) : Answer(replica, replica.TryOfferRead(token, query, ReadLevel.Strong, level, scope));
+    }
 
     private static RequestRefusal Halted(ReplicaActor replica) =>
         new(ResponseOutcome.Unavailable, replica.HaltReason ?? "the replica waits for the decision on a quarantine");

@@ -82,6 +82,14 @@ internal sealed class StateQueries(StateContents state)
         }
     }
 
+    /// <summary>Whether a linearizable read of a key may use this state: the group owns the key, and no undecided transaction wrote it.</summary>
+    public bool IsReadable(ReadOnlySpan<byte> key)
+    {
+        state.RequireSound();
+        bool isLocked = state.Desk is { Table.HasLocks: true } desk && desk.Table.WriterOf(key) is not null;
+        return state.Keys?.Owns(key) != false && !isLocked;
+    }
+
     /// <summary>Whether a blocked query may be answered now, since the transactions that were prepared by its entry have ended.</summary>
     public bool HasOutwaitedLocks(ReadOnlySpan<byte> query, LogIndex blockedAt) =>
         PassesLaterLocks(query) && state.Transactions?.Prepared.Any(part => part.Place.Coordinate.Index <= blockedAt) != true;

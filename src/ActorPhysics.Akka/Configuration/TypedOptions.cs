@@ -52,6 +52,7 @@ internal static class TypedOptions
             ("node.needs-remote-tls", Switch(options.NeedsRemoteTls)),
             ("node.loops", options.Loops?.ToString(System.Globalization.CultureInfo.InvariantCulture)),
             ("entities.handlers-on-nodes-only", Switch(options.HandlersOnNodesOnly)),
+            ("entities.local-reads", Switch(options.LocalReads)),
             ("effects.drain-timeout", options.DrainSeconds is { } seconds ? $"{seconds} s" : null),
             ("http.address", Text(options.HttpAddress)),
             ("http.always-tls", options is { Tls: not null, HttpAddress: not null } ? "on" : null),

@@ -16,6 +16,9 @@ internal sealed class ShardScan(
     // Set while the last refusal was for a group that no node hosts.
     private string? _missing;
 
+    /// <summary>Is asked before a shard's leader, with the time that is left. It returns null if it cannot answer.</summary>
+    public Func<Shard, TimeSpan, ValueTask<Reply<ReadOnlyMemory<byte>>?>>? LocalReplica { get; init; }
+
     public async Task<IReadOnlyList<ShardAnswer>> RunAsync(KeyRange range, CancellationToken cancellation)
     {
         var answers = new List<ShardAnswer>();
@@ -57,6 +60,11 @@ internal sealed class ShardScan(
 
     private async Task<ShardPart> AskAsync(ShardPart part, CancellationToken cancellation)
     {
+        if (LocalReplica is not null && await LocalReplica(part.Shard, Remaining).ConfigureAwait(false) is { } local)
+        {
+            return part with { Answer = new ShardAnswer(part.Range, part.Shard, local) };
+        }
+
         try
         {
             Reply<ReadOnlyMemory<byte>> reply = await client

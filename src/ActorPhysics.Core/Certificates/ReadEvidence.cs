@@ -45,7 +45,9 @@ public abstract record ReadEvidence(
     public override int GetHashCode() => Sequences.Hash(LeaderEpoch.Value, Round.Value);
 }
 
-/// <summary>A round of confirmations that began after the read was asked for.</summary>
+/// <summary>
+/// A round of confirmations that began after the read was asked for. Round 0 stands for a follower's question and the leader's answer to it.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadIndexEvidence(
     GroupId Group,

@@ -89,6 +89,9 @@ internal sealed class EntityTables
     /// <inheritdoc cref="EntityMachine.OnTestClock"/>
     public Func<ulong>? TestClock { get; init; }
 
+    /// <summary>Is told the key of each entity that is erased, for a cache beside the replica. A fork does not inherit it.</summary>
+    public Action<ByteString>? ErasureListener { get; set; }
+
     public long FeedBytes { get; set; }
 
     /// <summary>The time at which the <see cref="Horizon"/> last moved.</summary>

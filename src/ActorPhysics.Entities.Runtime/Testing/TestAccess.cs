@@ -20,6 +20,13 @@ public static class TestAccess
 
     public static ActorPhysicsClient ConnectionOf(EntityClient client) => client.Caller.Client;
 
+    /// <summary>Reports how each read ends that a node's own client tries on a follower. It does nothing before the node has a shard.</summary>
+    public static void WatchLocalReads(EntityClient client, Action<string> observer) =>
+        (client.Caller.Local as LocalReader)?.Runtime.Readers.Observer = observer;
+
+    /// <summary>The size of the decoded states on the node of a client that makes local reads.</summary>
+    public static long CachedBytesOf(EntityClient client) => ((LocalReader)client.Caller.Local!).Runtime.States.Bytes;
+
     /// <summary>Null for any other machine.</summary>
     public static StateStore? StoreOf(IReplicatedStateMachine? machine) => (machine as EntityMachine)?.Tables.Store;
 

@@ -15,6 +15,7 @@ using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
+using Operation = ActorPhysics.Wire.Protos.Entities.EntityRequest.OperationOneofCase;
 
 namespace ActorPhysics.Entities.Calls;
 
@@ -51,6 +52,9 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Null unless this is the client of a node that has metrics.</summary>
     public CallMeter? Meter { get; set; }
 
+    /// <summary>Null unless this is the client of a node that serves reads from its own replicas.</summary>
+    public ILocalReader? Local { get; set; }
+
     public RunningConsumers Consumers => LazyInitializer.EnsureInitialized(ref field, () => new RunningConsumers(this));
 
     public ProgressClient Progress => LazyInitializer.EnsureInitialized(ref field, () => new ProgressClient(this));
@@ -83,12 +87,19 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         (ByteString key, Message message, Origin origin) = (call.Key, call.Message, call.Origin);
         call.WantsCertificate = certificate is not null;
         KeyOwner.Claim(origin);
-        OpenCall open = _open.Add(key);
+        ReadPredictor? predictor = Local?.PredictorOf(call);
+        OpenCall open = _open.Add(key, isRead: predictor is { ExpectsRead: true });
         try
         {
             if (open.Turn is { } turn)
             {
                 await WaitForTurnAsync(turn.Task, deadline, cancellation).ConfigureAwait(false);
+            }
+
+            if (open.MayRunLocally
+                && await Local!.TryCallAsync(call, predictor!, deadline.Remaining, cancellation).ConfigureAwait(false) is { } local)
+            {
+                return local;
             }
 
             Stamp(origin, key, open);
@@ -113,6 +124,11 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
                 // A copy that is still on its way could succeed after this one was refused, unless the refusal is stored.
                 call.MustRecord |= response.HasOpenAttempts;
+                if (!call.MustRecord)
+                {
+                    predictor?.OnLeaderReplied(reply);
+                }
+
                 if (reply.Kind == ReplyKind.TooOld)
                 {
                     _shardTime.Learn(new LogTime(reply.Time));
@@ -148,8 +164,24 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Sends a command, or a linearizable query, about one key.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation)
     {
+        if (Local is { } local && request.OperationCase is Operation.Load or Operation.Items or Operation.History or Operation.Receipt)
+        {
+            return QueryLocallyFirstAsync(local, request, new TimeLimit(Clock, timeout), cancellation);
+        }
+
         RequestKind kind = EntityRequests.IsCommand(request) ? RequestKind.Command : RequestKind.Read;
         return Submit(kind, request.Key, request, timeout, cancellation);
+    }
+
+    /// <summary>Asks all shards a query without a key.</summary>
+    public Task<IReadOnlyList<ShardAnswer>> ScanAsync(byte[] query, ReadLevel level, TimeSpan timeout, CancellationToken cancellation)
+    {
+        ILocalReader? local = level == ReadLevel.Strong ? Local : null;
+        var scan = new ShardScan(client, Space.Route, query, level, timeout, waitsOutOverload: true)
+        {
+            LocalReplica = local is null ? null : (shard, left) => local.TryScanAsync(shard, query, left, cancellation),
+        };
+        return scan.RunAsync(KeyRange.All, cancellation);
     }
 
     /// <summary>A linearizable read of an entity's row, past its activation.</summary>
@@ -208,6 +240,11 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         (request.Space, request.Key, request.IsPatient) = (Space.Route, key.Memory, true);
         return client.GetCore().Submit(request, cancellation);
     }
+
+    private async ValueTask<Reply<ReadOnlyMemory<byte>>> QueryLocallyFirstAsync(
+        ILocalReader local, EntityRequest query, TimeLimit deadline, CancellationToken cancellation) =>
+        await local.TryQueryAsync(query, deadline.Remaining, cancellation).ConfigureAwait(false)
+        ?? await Submit(RequestKind.Read, query.Key, query, deadline.Remaining, cancellation).ConfigureAwait(false);
 
     private async Task WaitForTurnAsync(Task turn, TimeLimit deadline, CancellationToken cancellation)
     {

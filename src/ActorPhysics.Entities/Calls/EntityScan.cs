@@ -112,7 +112,7 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
         try
         {
             byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
-            return await caller.Space.ReadShardsAsync(KeyRange.All, query, level, _deadline.Remaining, cancellation).ConfigureAwait(false);
+            return await caller.ScanAsync(query, level, _deadline.Remaining, cancellation).ConfigureAwait(false);
         }
         catch (RequestRefusedException refusal) when (
             refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest && (scan.TakesShortPage || scan.OutdatedStamps.Count > 0))

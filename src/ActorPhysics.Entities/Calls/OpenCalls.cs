@@ -5,7 +5,9 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Calls;
 
 /// <param name="Turn">Null if the call may be sent at once.</param>
-internal readonly record struct OpenCall(ulong Sequence, long Began, TaskCompletionSource? Turn);
+/// <param name="IsRead">Whether it is expected only to read.</param>
+/// <param name="MayRunLocally">Whether it is such a read, and would overtake no open change of its entity.</param>
+internal readonly record struct OpenCall(ulong Sequence, long Began, TaskCompletionSource? Turn, bool IsRead, bool MayRunLocally);
 
 /// <summary>Numbers one client's calls, and lets those wait for which their entity would have no room. Thread-safe.</summary>
 internal sealed class OpenCalls(TimeProvider clock)
@@ -23,7 +25,7 @@ internal sealed class OpenCalls(TimeProvider clock)
     private ulong _lastSequence;
     private int _count;
 
-    public OpenCall Add(ByteString key)
+    public OpenCall Add(ByteString key, bool isRead)
     {
         long now = clock.GetTimestamp();
         OpenCall call;
@@ -31,7 +33,8 @@ internal sealed class OpenCalls(TimeProvider clock)
         lock (_open)
         {
             List<OpenCall> open = CollectionsMarshal.GetValueRefOrAddDefault(_open, key, out _) ??= [];
-            call = new OpenCall(++_lastSequence, now, open.Count < MaxSent ? null : new TaskCompletionSource());
+            bool mayRunLocally = isRead && open.TrueForAll(static each => each.IsRead);
+            call = new OpenCall(++_lastSequence, now, open.Count < MaxSent ? null : new TaskCompletionSource(), isRead, mayRunLocally);
             open.Add(call);
             _count++;
             isCrowded = open.Count >= CrowdCalls && open.Count * CrowdPart >= _count && clock.GetElapsedTime(open[0].Began, now) >= CrowdAge;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -22,6 +23,7 @@ internal sealed class ReadGate
         _filters = entities.ReadFilters is { MayExist: true } filters && !IsInFilter.Value ? filters : null;
         _type = type;
         _kind = kind;
+        Flow.Current?.HasUsedClient = true;
     }
 
     /// <summary>Whether a row was left out, so that a page may be short and its end may be a key that the caller must not see.</summary>

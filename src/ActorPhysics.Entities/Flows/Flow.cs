@@ -50,6 +50,9 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Marks the threads that the flow occupies. Set it before <see cref="Start"/>.</summary>
     public GuardedRun? Guarded { get; set; }
 
+    /// <summary>Whether its code has read stored states, items or events through a client.</summary>
+    public bool HasUsedClient { get; set; }
+
     public ByteString? Entity => entity;
 
     public bool IsSimulated => host.IsSimulated;

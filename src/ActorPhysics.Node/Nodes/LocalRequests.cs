@@ -1,9 +1,11 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Reads;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Protocol.Line.Effects;
@@ -19,8 +21,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// </summary>
 internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunnable, ITimerTarget
 {
-    // The router numbers its requesters from 1, and the replica uses the two highest numbers.
-    private const ulong Source = ulong.MaxValue - 2;
+    private const ulong Source = ReadServer.LocalSource;
 
     // A replica that fails answers nothing more.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -44,11 +45,14 @@ internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunna
     }
 
     /// <summary>The answer is linearizable.</summary>
-    public void Query(ReadOnlySpan<byte> query, Action<PeerAnswer> answer)
+    /// <param name="query">Empty to learn only the frontier, which the replica has then applied.</param>
+    /// <param name="scope">For a query without a key: the range that the group must own.</param>
+    /// <param name="reads">For how many reads it counts.</param>
+    public void Query(ReadOnlySpan<byte> query, Action<PeerAnswer> answer, KeyRange? scope = null, uint reads = 1)
     {
         RequestToken token = Begin(answer);
-        GroupLoop.TellNode(group.Traffic, static traffic => traffic.Reads++);
-        EndIfRefused(token, Replica is { } replica ? ReplicaRequests.OfferOwnQuery(replica, query, token) : group.RefusalWhileStopped);
+        GroupLoop.TellNode((group.Traffic, reads), static each => each.Traffic.Reads += each.reads);
+        EndIfRefused(token, Replica is { } replica ? ReplicaRequests.OfferOwnQuery(replica, query, token, scope) : group.RefusalWhileStopped);
     }
 
     public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)

@@ -12,24 +12,25 @@ namespace ActorPhysics.Protocol.Reads;
 
 /// <summary>
 /// Linearizable reads on a follower (Raft thesis §6.4): it asks the leader for a read certificate and answers when its own A has reached
-/// the frontier. One request is under way at a time; reads that arrive meanwhile share the next one, never the one already sent.
+/// the frontier. Reads that arrive soon after a question share the next one, never one that was sent already.
 /// </summary>
 internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
 {
-    private List<RequestToken> _asked = [];
+    private const int MaxQuestions = 32;
+
+    // A read does not wait for the answer to a question that is older than this, or a distant leader would cost it up to two round trips.
+    private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(5);
+
+    // Oldest first.
+    private readonly List<Question> _asked = [];
     private List<RequestToken> _next = [];
-    private ReadIndexToken _token;
-    private MonotonicTime _askedAt;
 
     public bool IsAwaited => _asked.Count > 0 || _next.Count > 0;
 
     public void Forward(IReadOnlyList<RequestToken> requests)
     {
         _next.AddRange(requests);
-        if (_asked.Count == 0)
-        {
-            Ask();
-        }
+        AskIfDue();
     }
 
     public void Resend()
@@ -40,15 +41,17 @@ internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
         }
     }
 
+    /// <summary>An answer also serves the reads of all earlier questions, since they began before it was asked for.</summary>
     public void OnAnswer(ReadIndexAnswer answer, LogReceiver receiver)
     {
-        if (answer.Token != _token || _asked.Count == 0)
+        int answered = _asked.FindIndex(question => question.Token == answer.Token) + 1;
+        if (answered == 0)
         {
             return;
         }
 
-        List<RequestToken> ready = _asked;
-        _asked = [];
+        List<RequestToken> ready = answered == 1 ? _asked[0].Reads : [.. _asked.Take(answered).SelectMany(question => question.Reads)];
+        _asked.RemoveRange(0, answered);
         if (answer.Evidence is { } evidence
             && state.Configurations.Find(evidence.ConfigEpoch, receiver.Matched) is { } configuration
             && ReadCertificate.TryProve(evidence, configuration) is { } certificate)
@@ -61,16 +64,13 @@ internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
             Refuse(ready, Refusal.Unavailable);
         }
 
-        if (_next.Count > 0)
-        {
-            Ask();
-        }
+        AskIfDue();
     }
 
     /// <summary>Ends reads that were asked for too long ago, and asks again for the others: the question or its answer may be lost.</summary>
     public void OnTick(MonotonicTime giveUpBefore)
     {
-        if (_asked.Count > 0 && _askedAt < giveUpBefore)
+        if (_asked.Count > 0 && _asked[0].AskedAt < giveUpBefore)
         {
             RefuseAll(Refusal.Unavailable);
         }
@@ -80,22 +80,27 @@ internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
 
     public void RefuseAll(Refusal refusal)
     {
-        Refuse(_asked, refusal);
+        Refuse([.. _asked.SelectMany(question => question.Reads)], refusal);
         Refuse(_next, refusal);
-        _asked = [];
+        _asked.Clear();
         _next = [];
     }
 
-    private void Ask()
+    private void AskIfDue()
     {
-        (_asked, _next) = (_next, []);
+        bool mayAsk = _asked.Count == 0 || (_asked.Count < MaxQuestions && state.Now.Since(_asked[^1].AskedAt) >= Spacing);
+        if (_next.Count == 0 || !mayAsk)
+        {
+            return;
+        }
+
         // Drawn, not counted: an answer to a former run or a former role of this replica must not match.
-        _token = new ReadIndexToken(state.Random.Next() | 1);
-        _askedAt = state.Now;
+        _asked.Add(new Question(new ReadIndexToken(state.Random.Next() | 1), state.Now, _next));
+        _next = [];
         Send();
     }
 
-    private void Send() => state.SendNow(new ReadIndexRequest(state.EnvelopeTo(state.Leader), _token));
+    private void Send() => state.SendNow(new ReadIndexRequest(state.EnvelopeTo(state.Leader), _asked[^1].Token));
 
     private void Refuse(List<RequestToken> requests, Refusal refusal)
     {
@@ -108,20 +113,21 @@ internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
     /// <summary>Makes this, new in a fork, what <paramref name="other"/> is.</summary>
     public void CopyFrom(ForwardedReads other)
     {
-        _asked = [.. other._asked];
+        _asked.AddRange(other._asked.Select(question => question with { Reads = [.. question.Reads] }));
         _next = [.. other._next];
-        _token = other._token;
-        _askedAt = other._askedAt;
     }
 
     public void DigestTo(StateDigest digest)
     {
-        digest.Add(_asked);
         digest.Add(_next);
-        digest.Add(_token.Value);
-        if (_asked.Count > 0)
+        digest.Add(_asked.Count);
+        foreach (Question question in _asked)
         {
-            digest.AddAge(_askedAt, state.Options.ElectionTimeoutMaximum);
+            digest.Add(question.Reads);
+            digest.Add(question.Token.Value);
+            digest.AddAge(question.AskedAt, state.Options.ElectionTimeoutMaximum);
         }
     }
+
+    private readonly record struct Question(ReadIndexToken Token, MonotonicTime AskedAt, List<RequestToken> Reads);
 }

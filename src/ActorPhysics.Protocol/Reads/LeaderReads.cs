@@ -50,7 +50,23 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
     /// <summary>A read waits for a round sent after it arrived.</summary>
     public void Await(IReadOnlyList<RequestToken> requests) => _waiting.Add(new Waiting(Sent.Next, requests, ReplicaId.None, default));
 
-    public void Await(ReplicaId follower, ReadIndexToken token) => _waiting.Add(new Waiting(Sent.Next, [], follower, token));
+    /// <summary>
+    /// A follower asks in this epoch after its reads have begun, so its question is its confirmation. It promises nothing, and renews no lease.
+    /// See docs/design/local-reads.md.
+    /// </summary>
+    public void OnQuestion(PeerProgress follower, ReadIndexToken token)
+    {
+        if (!NeedsNoRound(follower) || OwnCommit() is not { } commit)
+        {
+            _waiting.Add(new Waiting(Sent.Next, [], follower.Peer, token));
+            return;
+        }
+
+        var evidence = new ReadIndexEvidence(
+            state.Configuration.Group, state.Configuration.Incarnation, state.Configuration.Epoch, state.Epoch, state.Self, Round: default,
+            [new Confirmation(state.Self, state.Epoch, Round: default), new Confirmation(follower.Peer, state.Epoch, Round: default)], commit);
+        state.SendNow(new ReadIndexAnswer(state.EnvelopeTo(follower.Peer), token, evidence));
+    }
 
     /// <summary>
     /// Counts the confirmations. A new leader answers nothing before it has committed in its own epoch: until then it does not know where the
@@ -144,6 +160,9 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
 
         return inSync?.Required.IsSubsetOf(confirmed) ?? state.Configuration.Quorums.MeetsEveryElectionQuorum(confirmed);
     }
+
+    private bool NeedsNoRound(PeerProgress follower) => inSync is null && state.IsVoter && follower.Position >= 0
+        && state.Configuration.Quorums.MeetsEveryElectionQuorum(MemberSet.Of(state.Position).With(follower.Position));
 
     private CommitCertificate? OwnCommit() =>
         state.LatestCommit is { } commit && commit.Frontier.Epoch == state.Epoch && commit.Frontier.Index <= state.Boundaries.Committed ? commit : null;

@@ -41,6 +41,12 @@ public sealed record SpacePlan(
     /// <summary>Above 0, the space has assigned authority. The other spaces of the run stay elected.</summary>
     public int MinInSync { get; init; }
 
+    /// <summary>The quorums of the space, unless it has a <see cref="MinInSync"/>. It needs the config group.</summary>
+    internal Core.Quorums.QuorumShape Quorums { get; init; } = Core.Quorums.MajorityShape.Instance;
+
+    /// <summary>The voters of each shard that keep no state, beside its replicas. It needs the config group.</summary>
+    internal int Witnesses { get; init; }
+
     /// <summary>How many of a hundred crashes cost the node the disk of its primary-backup replicas.</summary>
     internal int LostDisksPercent { get; init; }
 

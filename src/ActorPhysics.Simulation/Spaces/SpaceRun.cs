@@ -183,7 +183,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         InitialShards = Plan.Shards,
         InitialSplits = Plan.Kind == ShardingKind.Hash ? [] : [.. SpaceGroups.SplitsOf(Plan)],
         Replicas = Plan.Replicas,
-        Quorums = Plan.MinInSync > 0 ? new Core.Quorums.AssignedShape(Plan.MinInSync) : Core.Quorums.MajorityShape.Instance,
+        Quorums = Plan.MinInSync > 0 ? new Core.Quorums.AssignedShape(Plan.MinInSync) : Plan.Quorums,
+        Witnesses = Plan.Witnesses,
     };
 
     /// <summary>What the settings of nodes ask for, so that no operator has to.</summary>

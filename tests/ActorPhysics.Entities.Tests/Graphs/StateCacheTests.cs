@@ -26,6 +26,21 @@ public sealed class StateCacheTests
     }
 
     [Fact]
+    public void A_state_goes_once_it_has_been_unused_for_a_whole_period()
+    {
+        var cache = new StateCache(10_000);
+        cache.Put(Keys[0], version: 1, State);
+        cache.Put(Keys[1], version: 1, State);
+        cache.DropUnused();
+        cache.Put(Keys[0], version: 1, State);
+
+        cache.DropUnused();
+
+        Assert.NotNull(cache.Find(Keys[0], version: 1));
+        Assert.Null(cache.Find(Keys[1], version: 1));
+    }
+
+    [Fact]
     public void A_state_counts_only_for_its_version()
     {
         var cache = new StateCache(10_000);

@@ -2,6 +2,8 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Protocol.Tests.Harness;
 using ActorPhysics.Testing;
 
@@ -117,6 +119,25 @@ public sealed class QuorumSystemTests
             bool possible = configuration.Quorums.IsElectionQuorum(configuration.Quorums.All.Without(0));
             Assert.Equal(possible, cluster.Leader is not null);
             Assert.All(cluster.Up.Where(_ => possible), replica => Assert.Equal(["x"], replica.State.Commands));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Systems))]
+    public void A_follower_and_its_leader_confirm_a_read_without_a_round_exactly_if_the_others_cannot_elect(string system)
+    {
+        GroupConfiguration configuration = ConfigurationOf(system);
+        for (int position = 1; position < configuration.Quorums.Members.Length; position++)
+        {
+            Cluster cluster = Cluster.Started(configuration);
+            cluster.Elect(1);
+            ClientRequest read = cluster.Read((int)configuration.Quorums.Members[position].Value, ReadLevel.Strong, "r");
+            cluster.Deliver(Assert.Single(cluster.Network.TakeAll(message => message is ReadIndexRequest)));
+            bool hasSentRound = cluster.Network.TakeAll(message => message is Heartbeat).Count > 0;
+            cluster.Settle();
+
+            bool canElect = configuration.Quorums.IsElectionQuorum(configuration.Quorums.All.Without(0).Without(position));
+            Assert.Equal((canElect, !canElect), (hasSentRound, read.Outcome == Outcome.Done));
         }
     }
 

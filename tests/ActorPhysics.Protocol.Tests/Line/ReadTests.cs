@@ -227,10 +227,58 @@ public sealed class ReadTests
     }
 
     [Fact]
-    public void The_leader_answers_a_follower_with_evidence_of_a_later_round()
+    public void A_followers_question_confirms_its_reads_and_renews_no_lease()
+    {
+        ReplicaUnderTest leader = Leading(epoch: 5, []);
+        leader.Hear(new AppendAccepted(leader.From(2, 5), new LogIndex(1)));
+
+        leader.Hear(new ReadIndexRequest(leader.From(2, 5), new ReadIndexToken(77)));
+
+        ReadIndexAnswer answer = Assert.IsType<ReadIndexAnswer>(Assert.Single(leader.Sent));
+        Assert.Equal(new LogIndex(1), ReadCertificate.TryProve(answer.Evidence!, leader.Configuration)!.ReadIndex);
+        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        Assert.Equal(Refusal.NoLease, leader.Single<RefuseRequests>().Refusal);
+    }
+
+    [Fact]
+    public void A_question_of_another_epoch_confirms_nothing()
     {
         ReplicaUnderTest leader = Serving();
+        foreach (ulong epoch in (ulong[])[4, 6])
+        {
+            leader.Hear(new ReadIndexRequest(leader.From(2, epoch), new ReadIndexToken(77)));
+
+            Assert.DoesNotContain(leader.Sent.Concat(leader.Gated), message => message is ReadIndexAnswer { Evidence: not null });
+        }
+    }
+
+    [Fact]
+    public void An_answer_serves_the_reads_of_earlier_questions_and_none_of_later_ones()
+    {
+        ReplicaUnderTest follower = Holding(epoch: 5, []);
+        follower.Hear(follower.Append(2, 5, default, [At(5, 1)]));
+        follower.Persist();
+        List<ReadIndexToken> questions = [];
+        for (uint read = 1; read <= 3; read++)
+        {
+            follower.Step(new ReadRequested(follower.Now + TimeSpan.FromMilliseconds(10 * read), ReadLevel.Strong, [new(1, read)]));
+            questions.Add(Assert.IsType<ReadIndexRequest>(Assert.Single(follower.Sent)).Token);
+        }
+
+        follower.Hear(new ReadIndexAnswer(follower.From(2, 5), questions[1], ByRound(follower, At(5, 1))));
+        follower.Step(new EntriesApplied(follower.Now, new LogIndex(1)));
+
+        Assert.Equal([new RequestToken(1, 1), new RequestToken(1, 2)], follower.Single<ServeReads>().Requests);
+    }
+
+    [Fact]
+    public void A_leader_that_has_not_committed_yet_answers_a_follower_with_evidence_of_a_later_round()
+    {
+        ReplicaUnderTest leader = Leading(epoch: 5, []);
+        leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(1)));
         leader.Hear(new ReadIndexRequest(leader.From(2, 5), new ReadIndexToken(77)));
+        Assert.DoesNotContain(leader.Sent, message => message is ReadIndexAnswer);
+        leader.Hear(new AppendAccepted(leader.From(2, 5), new LogIndex(1)));
         Assert.DoesNotContain(leader.Sent, message => message is ReadIndexAnswer);
 
         leader.Hear(new HeartbeatAnswer(leader.From(3, 5), new(2)));

@@ -19,6 +19,7 @@ public sealed class EntityRunTests
             "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
             "AttemptBooked", "KeyAtLimit", "BatchAtLimit", "ChildrenJoined", "CallsJoined",
             "EarlyAnswer", "RunAcrossShards", "RunWithinShard", "DeliveryWithinShard",
+            "FollowerCallServed", "FollowerCallForwarded", "FollowerQueryServed", "FollowerQueryForwarded",
         };
 
         // Few runs last until a job starts. Seed 87 does, and has a condition that comes true just after an answer has arrived.

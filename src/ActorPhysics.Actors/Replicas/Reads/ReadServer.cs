@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Reads;
@@ -18,6 +19,9 @@ namespace ActorPhysics.Actors.Replicas.Reads;
 /// </summary>
 internal sealed class ReadServer(ReplicaEngine engine, RequestIntake intake, ReplicaPorts ports)
 {
+    /// <summary>Marks the requests of code beside the replica. A router counts from 1, and the replica uses the two highest numbers.</summary>
+    public const ulong LocalSource = ulong.MaxValue - 2;
+
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     private readonly PooledBuffer _answer = new(maxBytes: Array.MaxLength);
@@ -74,6 +78,9 @@ internal sealed class ReadServer(ReplicaEngine engine, RequestIntake intake, Rep
 
     private static bool WantsOnlyCertificate(in PendingRead read) => read is { Level: LevelRequests.CertificateOnly, Query.IsEmpty: true };
 
+    /// <summary>A follower may hear of a lock's end only with the next heartbeat. The node's own reads wait at the leader instead.</summary>
+    private bool PrefersLeader(in PendingRead read) => read.Request.Source == LocalSource && engine.Role != LineRole.Leader;
+
     private bool MustWait(in PendingRead read) => ports.ReadBudget?.IsSpent(read.Scope) == true && !WantsOnlyCertificate(read);
 
     private void Resume(Queue<Waiting> queue)
@@ -120,7 +127,7 @@ internal sealed class ReadServer(ReplicaEngine engine, RequestIntake intake, Rep
         }
 
         // No lock ends while a backup pauses the log, and the backup itself waits for a read.
-        if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0
+        if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0 && !PrefersLeader(read)
             && engine.BlockedReads.TryAdd(read, frontier, proof, serve.AnswerBefore, State.Queries.PassesLaterLocks(read.Query.Span)))
         {
             engine.Locks.DrainFor(read.Query.Span);

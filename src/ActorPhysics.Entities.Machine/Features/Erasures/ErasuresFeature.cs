@@ -21,6 +21,7 @@ internal sealed class ErasuresFeature : Feature
     /// <summary>Call before the outcome stores anything.</summary>
     public static void Begin(in EntityWrite write, Outcome outcome)
     {
+        write.Tables.ErasureListener?.Invoke(ByteString.CopyFrom(write.Entity));
         Tombstones.NoteRemoval(write.Tables, write.Context);
         if (write.Context.MachineVersion >= EntityRequests.TombstoneVersion)
         {

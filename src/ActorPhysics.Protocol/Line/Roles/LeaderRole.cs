@@ -195,7 +195,7 @@ internal sealed partial class LeaderRole : Role
                 break;
             case ReadIndexRequest request:
                 Stir();
-                _reads.Await(peer.Peer, request.Token);
+                _reads.OnQuestion(peer, request.Token);
                 SendRoundIfWanted();
                 break;
             case RepairRequest request:

@@ -88,7 +88,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
     {
         if (EntityHost.EntityOf(work) is not { } entity)
         {
-            workload.Tally.Add("SweptPage");
+            workload.Tally.Add(EntityHost.IsLocalRead(work) ? "LocalHandler" : "SweptPage");
             After(DrawDelay(), work);
             return;
         }

@@ -54,6 +54,7 @@ internal sealed class ProbeWorkload : EntityWorkload
     public override void Start()
     {
         base.Start();
+        new NodeCallers(Run, _history, _seen, Tally, task => Spawn(Clients[0], task)).Start();
         TimeSpan phase = Run.Plan.World.FaultPhase;
         if (Random.OneIn(2))
         {

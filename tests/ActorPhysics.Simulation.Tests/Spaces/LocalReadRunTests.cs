@@ -1,0 +1,56 @@
+using ActorPhysics.Core.Quorums;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Runs;
+using ActorPhysics.Simulation.Spaces;
+using ActorPhysics.Simulation.Spaces.Entities;
+using ActorPhysics.Testing;
+
+namespace ActorPhysics.Simulation.Tests.Spaces;
+
+/// <summary>The nodes' own reads under faults, splits and transactions, with the quorums that no seed draws by itself.</summary>
+[Trait(TestLevel.Name, TestLevel.Full)]
+public sealed class LocalReadRunTests
+{
+    private const ulong Purpose = 262;
+
+    [Theory]
+    [InlineData("all commit")]
+    [InlineData("all elect")]
+    [InlineData("primary")]
+    [InlineData("witness")]
+    public void Reads_on_followers_are_linearizable(string quorums)
+    {
+        int served = 0;
+        for (ulong seed = 1; seed <= 4; seed++)
+        {
+            SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new ProbeWorkload(run, random));
+            plan = quorums switch
+            {
+                "all commit" => plan with { Quorums = new FlexibleShape(ElectionSize: 2, CommitSize: 3) },
+                "all elect" => plan with { Quorums = new FlexibleShape(ElectionSize: 3, CommitSize: 2) },
+                "primary" => plan with { MinInSync = 2 },
+                _ => plan with { Replicas = 2, Witnesses = 1 },
+            };
+            served += Count(plan, "FollowerCallServed");
+        }
+
+        Assert.NotEqual(0, served);
+    }
+
+    [Fact]
+    public void The_one_world_judges_the_local_reads_of_a_later_build()
+    {
+        IEnumerable<SpacePlan> plans = Enumerable.Range(1, 200).Select(seed => WorldSwarm.Draw((ulong)seed))
+            .Where(plan => plan.Entities is not null && plan.DeploymentAt is not null)
+            .Select(plan => plan with { Entities = run => new ProbeWorkload(run, SeededRandom.For(plan.World.Seed, Purpose)) });
+
+        Assert.Contains(true, plans.Take(8).Select(plan => Count(plan, "FollowerCallServedInLaterBuild") > 0));
+    }
+
+    private static int Count(SpacePlan plan, string mark)
+    {
+        SimulationResult result = SpaceRun.Execute(plan).Outcome;
+        Assert.True(result.IsClean, $"seed {plan.World.Seed}: {result.Diagnosis} {result.Undecided}");
+        return result.Counts.FaultKinds.Where(count => count.Key == mark).Sum(count => count.Value);
+    }
+}
