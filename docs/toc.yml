@@ -127,6 +127,7 @@
     - href: design/deployments.md
     - href: design/disk-storage.md
     - href: design/entities.md
+    - href: design/entity-transactions.md
     - href: design/escrow.md
     - href: design/erasure.md
     - href: design/events.md

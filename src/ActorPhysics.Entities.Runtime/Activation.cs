@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -274,7 +275,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             }
             else if (_calls[0].Call.Load is not null)
             {
-                shard.Ask(new EntityRequest { Key = key, Load = true }, OnLoaded);
+                Load(replica);
                 return;
             }
             else if (replica.Progress.Applied.LeaderEpoch != replica.Epoch && Runtime.Types.Find(key.Span) is { IsProcess: true })
@@ -300,6 +301,24 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
 
         Continue();
+    }
+
+    private void Load(ReplicaActor replica)
+    {
+        var query = new EntityRequest { Key = key, Load = true };
+
+        // Calls that wait are about to outdate the row. What has ended the waits of a process is not covered by its version.
+        bool needsNoQuorum = _calls is [var only] && UnconfirmedLoads.AreAllowedBy(only.Call.Load)
+            && Runtime.Types.Find(key.Span) is { IsProcess: false };
+        if (needsNoQuorum && ReplicaPeeks.TryRead(replica, query) is { } row)
+        {
+            shard.CountRead();
+            OnLoaded(new PeerAnswer(ResponseOutcome.Ok, row, ""));
+        }
+        else
+        {
+            shard.Ask(query, OnLoaded);
+        }
     }
 
     private void OnLoaded(PeerAnswer answer)

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Requests;
 using ActorPhysics.Core;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Transactions;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -130,6 +131,9 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
             answer(result);
         });
     }
+
+    /// <summary>Adds a read to the group's traffic that has not passed through <see cref="Ask"/>.</summary>
+    public void CountRead() => GroupLoop.TellNode(group.Traffic, static traffic => traffic.Reads++);
 
     /// <summary>Null unless the entity is a process.</summary>
     public WaitEnds? WaitEndsOf(ByteString key) => runtime.Types.Find(key.Span) is { IsProcess: true } ? ReadWaitEnds(key) : null;

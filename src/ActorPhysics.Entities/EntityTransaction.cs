@@ -44,6 +44,9 @@ public sealed class EntityTransaction
     /// <summary>Whether it waits in the client's lane when it reaches a hot entity.</summary>
     internal bool MayJoinLane { get; init; }
 
+    /// <summary>The confirmed read of the idempotency key's stored reply. No handler runs until it has found none.</summary>
+    internal Task<CallReply?> FirstReply { get; set; } = Task.FromResult<CallReply?>(null);
+
     /// <summary>Null unless it has joined the lane. Read it after the attempt has ended.</summary>
     internal Seat? Seat { get; private set; }
 
@@ -78,6 +81,7 @@ public sealed class EntityTransaction
                 await LoadAsync(copy).ConfigureAwait(false);
             }
 
+            await RequireUnusedKeyAsync().ConfigureAwait(false);
             if (waits)
             {
                 await _entities.Services.Flows.SwitchThread();
@@ -139,6 +143,20 @@ public sealed class EntityTransaction
         }
     }
 
+    /// <summary>Whether a confirmed read finds another version of an entity that was loaded without confirmation.</summary>
+    internal async Task<bool> HasStaleReadsAsync()
+    {
+        EntityCopy[] loaded;
+        lock (_copies)
+        {
+            loaded = UnconfirmedLoads.AreAllowedBy(_hold) ? [.. _copies.Values.Where(copy => copy.Row is not null)] : [];
+        }
+
+        IEnumerable<Task<EntityRow>> reads = loaded.Select(copy => _entities.Caller.LoadAsync(copy.Key, _deadline.Remaining, _cancellation));
+        EntityRow[] rows = await Task.WhenAll(reads).ConfigureAwait(false);
+        return loaded.Zip(rows).Any(each => each.First.Row!.Version != each.Second.Version);
+    }
+
     internal void Release()
     {
         lock (_copies)
@@ -178,8 +196,22 @@ public sealed class EntityTransaction
         }
     }
 
+    private async Task RequireUnusedKeyAsync()
+    {
+        if (await FirstReply.ConfigureAwait(false) is not null)
+        {
+            throw new OperationCanceledException("The transaction is a repeat, and its caller gets the first result.");
+        }
+    }
+
     private async Task LoadAsync(EntityCopy copy)
     {
+        // The others in a round must not wait for this transaction's key.
+        if (!FirstReply.IsCompleted && _entities.Caller.Lane.HotKeys.Contains(copy.Key))
+        {
+            await RequireUnusedKeyAsync().ConfigureAwait(false);
+        }
+
         if (SeatFor(copy.Key) is { Turn.Task: var turn })
         {
             Task waited = turn.WaitAsync(_deadline.Remaining, _entities.Caller.Clock, _cancellation);

@@ -45,6 +45,9 @@ internal sealed class LocalReader(EntityRuntime runtime, EntityCaller caller) : 
     public ValueTask<Reply<ReadOnlyMemory<byte>>?> TryScanAsync(Shard shard, byte[] query, TimeSpan timeout, CancellationToken cancellation) =>
         FollowerOf(shard.Group) is { } reader ? QueryAsync(new LocalQuery(caller, reader, query, shard.Range), timeout, cancellation) : default;
 
+    public ValueTask<byte[]?> TryPeekAsync(EntityRequest query, TimeSpan timeout, CancellationToken cancellation) =>
+        ReaderOf(_waiter.OwnerOf(query.Key)) is { } shard ? _waiter.RunAsync(new LocalPeek(caller, shard, query), timeout, cancellation) : default;
+
     private ShardReader? ReaderOf(GroupId group) => _waiter.HasRoom && runtime.Readers.Find(group) is { } shard && shard.Lag.Admits() ? shard : null;
 
     /// <summary>A query already takes one trip if this node leads, or if the leader uses its lease.</summary>

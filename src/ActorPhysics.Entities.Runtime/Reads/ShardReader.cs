@@ -55,6 +55,10 @@ internal sealed class ShardReader(EntityRuntime runtime, HostedGroup group, Repl
         void Ask() => group.Local.Query(query, answer => end(answer.IsDone ? answer : null), scope);
     });
 
+    /// <summary>A replica has a prefetcher while its disk is too slow to be read on the loop.</summary>
+    public void Peek(EntityRequest query, Action<byte[]?> end) =>
+        _posted.Add(() => end(HasState && replica.Prefetcher is null ? ReplicaPeeks.TryRead(replica, query) : null));
+
     public void Count(bool isCall, bool isServed) => runtime.Readers.Count(isCall, isOnFollower: !Leads, isServed);
 
     public void Add(LocalCall call)

@@ -9,6 +9,7 @@ using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Progress;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Machines;
@@ -56,6 +57,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     public ILocalReader? Local { get; set; }
 
     public RunningConsumers Consumers => LazyInitializer.EnsureInitialized(ref field, () => new RunningConsumers(this));
+
+    public UniqueLocks Locks => LazyInitializer.EnsureInitialized(ref field, () => new UniqueLocks(this));
 
     public ProgressClient Progress => LazyInitializer.EnsureInitialized(ref field, () => new ProgressClient(this));
 

@@ -18,4 +18,7 @@ internal interface ILocalReader
     ValueTask<Reply<ReadOnlyMemory<byte>>?> TryQueryAsync(EntityRequest query, TimeSpan timeout, CancellationToken cancellation);
 
     ValueTask<Reply<ReadOnlyMemory<byte>>?> TryScanAsync(Shard shard, byte[] query, TimeSpan timeout, CancellationToken cancellation);
+
+    /// <summary>This read alone is not linearizable: its answer is committed, but may be stale.</summary>
+    ValueTask<byte[]?> TryPeekAsync(EntityRequest query, TimeSpan timeout, CancellationToken cancellation);
 }

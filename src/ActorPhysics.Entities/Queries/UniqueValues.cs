@@ -56,34 +56,19 @@ internal static class UniqueValues
     public static async Task<UniqueClaim[]> ClaimAsync(
         EntityCaller caller, EntityType type, ByteString entity, GainedValue[] gained, TimeSpan timeout)
     {
-        List<UniqueClaim> claims = [];
-        foreach (GainedValue wanted in gained)
+        if (gained is [])
         {
-            OrderedIndex index = wanted.Holders.Index;
-            List<(ByteString Key, ulong Version)> locks = [];
-            foreach (ByteString key in new[] { LockOf(type, wanted.Value), LockOf(type, WithoutSpelling(wanted)) }.Distinct())
-            {
-                locks.Add((key, (await caller.LoadAsync(key, timeout, CancellationToken.None).ConfigureAwait(false)).Version));
-            }
-
-            var unreadable = new UnreadableHolders(type, entity, wanted);
-            var search = new OrderedSearch(caller, type, timeout, unreadable.Examine);
-            List<EntityRow> others = await search.FindOthersAsync(wanted.Holders, entity, CancellationToken.None).ConfigureAwait(false);
-            unreadable.RequireCertainty(others);
-            ShardMap map = await caller.MapAsync(timeout, CancellationToken.None).ConfigureAwait(false);
-            claims.AddRange(locks.Select(each => new UniqueClaim
-            {
-                Index = index.StoredName,
-                Value = ByteString.CopyFrom(wanted.Value),
-                Lock = each.Key,
-                LockVersion = each.Version,
-                Holders = { each == locks[0] ? others : [] },
-                TimeAnchor = TimeAnchors.Choose(search.ShardTimes, map.Kind, entity, locks[0].Key),
-                Refusal = $"Another {type.Name} has the same {string.Join(" and ", index.Members.Select(member => member.Name))}.",
-            }));
+            return [];
         }
 
-        return [.. claims];
+        // Two values may share a lock, and its one version must be from before both searches.
+        ByteString[] keys = [.. gained.SelectMany(wanted => LocksOf(type, wanted)).Distinct()];
+        ulong[] versions = await Task.WhenAll(keys.Select(key => caller.Locks.ReadVersionAsync(key, timeout))).ConfigureAwait(false);
+        IEnumerable<Task<UniqueClaim[]>> searches =
+            from wanted in gained
+            let locks = LocksOf(type, wanted).Select(key => (key, versions[Array.IndexOf(keys, key)]))
+            select SearchAsync(caller, type, entity, wanted, [.. locks], timeout);
+        return [.. (await Task.WhenAll(searches).ConfigureAwait(false)).SelectMany(claims => claims)];
     }
 
     public static RefusedException RefusalOf(UniqueClaim taken) => new(taken.Refusal) { IsValueTaken = true };
@@ -108,6 +93,31 @@ internal static class UniqueValues
 
     public static TransactionStep StepOf(ByteString key, Commit commit) =>
         TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
+
+    /// <param name="locks">As they were at some time before this call.</param>
+    private static async Task<UniqueClaim[]> SearchAsync(
+        EntityCaller caller, EntityType type, ByteString entity, GainedValue wanted, (ByteString Key, ulong Version)[] locks, TimeSpan timeout)
+    {
+        OrderedIndex index = wanted.Holders.Index;
+        var unreadable = new UnreadableHolders(type, entity, wanted);
+        var search = new OrderedSearch(caller, type, timeout, unreadable.Examine);
+        List<EntityRow> others = await search.FindOthersAsync(wanted.Holders, entity, CancellationToken.None).ConfigureAwait(false);
+        unreadable.RequireCertainty(others);
+        ShardMap map = await caller.MapAsync(timeout, CancellationToken.None).ConfigureAwait(false);
+        return Array.ConvertAll(locks, each => new UniqueClaim
+        {
+            Index = index.StoredName,
+            Value = ByteString.CopyFrom(wanted.Value),
+            Lock = each.Key,
+            LockVersion = each.Version,
+            Holders = { each == locks[0] ? others : [] },
+            TimeAnchor = TimeAnchors.Choose(search.ShardTimes, map.Kind, entity, locks[0].Key),
+            Refusal = $"Another {type.Name} has the same {string.Join(" and ", index.Members.Select(member => member.Name))}.",
+        });
+    }
+
+    private static IEnumerable<ByteString> LocksOf(EntityType type, GainedValue wanted) =>
+        new[] { LockOf(type, wanted.Value), LockOf(type, WithoutSpelling(wanted)) }.Distinct();
 
     private static ByteString LockOf(EntityType type, byte[] value) =>
         ByteString.CopyFromUtf8($"$unique/{type.Name}/{XxHash32.HashToUInt32(value) % Locks}");

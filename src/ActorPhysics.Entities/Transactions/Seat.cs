@@ -7,7 +7,10 @@ namespace ActorPhysics.Entities.Transactions;
 /// <summary>What an attempt wants to commit.</summary>
 /// <param name="Copies">Those that its handlers have seen.</param>
 /// <param name="Receipt">Null without an idempotency key.</param>
-internal sealed record Offer(EntityCopy[] Copies, TransactionStep? Receipt);
+internal sealed record Offer(EntityCopy[] Copies, TransactionStep? Receipt)
+{
+    public bool IsEmpty => Copies is [] && Receipt is null;
+}
 
 /// <summary>One attempt's place in the <see cref="TransactionLane"/>. Each of its tasks is completed once, by whoever comes first.</summary>
 /// <param name="hotKey">The entity for which it waits.</param>

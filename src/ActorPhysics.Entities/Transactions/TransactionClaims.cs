@@ -10,6 +10,9 @@ namespace ActorPhysics.Entities.Transactions;
 /// <param name="copies">Those of the attempt. The caller holds their lock.</param>
 internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary<string, EntityCopy> copies)
 {
+    // The versions of rows are odd, or 0.
+    private const ulong ImpossibleVersion = 2;
+
     /// <summary>Makes the locks part of the transaction, or else the entity that has a value.</summary>
     /// <exception cref="RefusedException">A value is taken.</exception>
     public void Take(EntityCopy taker, UniqueClaim[] claims)
@@ -21,8 +24,15 @@ internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary
 
         foreach (UniqueClaim claim in claims)
         {
-            // A copy from before the search serves as well. It differs afterwards, so that a round takes one such transaction only.
             EntityCopy copy = Read(new EntityRow { Key = claim.Lock, Version = claim.LockVersion }, taker);
+            if (copy.Row!.Version != claim.LockVersion)
+            {
+                // The lock has changed between two searches, and the copy may have the later version. So the attempt must conflict.
+                copy.Row.Version = ImpossibleVersion;
+                copy.Commit!.ExpectedVersion = ImpossibleVersion;
+            }
+
+            // The copy differs afterwards, so that a round takes one such transaction only.
             copy.State = new StoredState(taker.Key);
             copy.Add(UniqueValues.ChangeOfLock());
             (taker.Claimed ??= new(StringComparer.Ordinal))[claim.Index] = claim.Value;

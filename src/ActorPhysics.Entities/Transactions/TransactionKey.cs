@@ -68,6 +68,21 @@ internal sealed partial class TransactionKey
         return shared is null ? null : JudgeShared(shared);
     }
 
+    /// <summary>Whether this node's replica follows its shard's log, and has seen nothing of the key.</summary>
+    public async Task<bool> LooksUnusedAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (_caller.Local is not { } local)
+        {
+            return false;
+        }
+
+        ByteString key = TransactionResults.KeyOf(_shared.Receipt);
+        ByteString[] names = _tenantsReceipt is null ? [_shared.Receipt] : [_shared.Receipt, _tenantsReceipt];
+        IEnumerable<Task<byte[]?>> peeks =
+            names.Select(name => local.TryPeekAsync(new EntityRequest { Key = key, Receipt = name }, timeout, cancellation).AsTask());
+        return Array.TrueForAll(await Task.WhenAll(peeks).ConfigureAwait(false), receipt => receipt is []);
+    }
+
     /// <summary>The step conflicts if another run has used the key meanwhile. A failure leaves the key free.</summary>
     /// <param name="seen">The entities that the transaction's handlers have seen.</param>
     public TransactionStep ToStep(CallReply reply, EntityCopy[] seen)

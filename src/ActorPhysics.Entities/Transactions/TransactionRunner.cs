@@ -15,7 +15,7 @@ namespace ActorPhysics.Entities.Transactions;
 /// <summary>
 /// Runs a transaction's body until it commits. The first attempt is optimistic. Later ones hold the entities that the one before has used, in the order of
 /// their keys. A hold only prevents starvation: the commit checks every version anyway. The first few attempts at a hot entity run in the
-/// <see cref="TransactionLane"/> instead.
+/// <see cref="TransactionLane"/> instead. Only the first attempt reads without confirmation. See docs/design/entity-transactions.md.
 /// </summary>
 /// <param name="key">Null without an idempotency key.</param>
 internal sealed class TransactionRunner<T>(
@@ -33,15 +33,14 @@ internal sealed class TransactionRunner<T>(
 
     public async Task<T> RunAsync()
     {
-        EntityTransaction attempt = BeginAttempt(holdMs: 0);
+        EntityTransaction attempt = BeginAttempt(UnconfirmedLoads.NewHold(Caller.Runtime));
         ByteString[] held = [];
         int timeouts = 0;
         for (int number = 1; ; number++)
         {
-            if (key is not null && await key.FirstReplyAsync(_deadline.Remaining, cancellation).ConfigureAwait(false) is { } first)
+            if (await FindFirstReplyAsync(attempt, mayGoAhead: number == 1).ConfigureAwait(false) is { } first)
             {
-                EffectWatch.Note(first.Kind == ReplyKind.Done);
-                return (T)Decode(first)!;
+                return Repeat(first);
             }
 
             long began = Caller.Clock.GetTimestamp();
@@ -50,14 +49,16 @@ internal sealed class TransactionRunner<T>(
                 await attempt.LoadAllAsync(held).ConfigureAwait(false);
                 bool isOnCallersThread = key is null && number == 1;
                 (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt, isOnCallersThread).ConfigureAwait(false);
+                if (await attempt.FirstReply.ConfigureAwait(false) is { } late)
+                {
+                    return Repeat(late);
+                }
 
                 // A failure counts only if what the body read was consistent.
-                Offer offer = OfferOf(attempt, result, failure);
-                bool isEmpty = offer is { Copies: [], Receipt: null };
-                if (isEmpty || await TryCommitAsync(offer, attempt.Seat).ConfigureAwait(false))
+                if (await TryConcludeAsync(attempt, result, failure).ConfigureAwait(false) is { } offer)
                 {
                     failure?.Throw();
-                    EffectWatch.Note(!isEmpty);
+                    EffectWatch.Note(!offer.IsEmpty);
                     return result!;
                 }
             }
@@ -74,16 +75,55 @@ internal sealed class TransactionRunner<T>(
                 && attempt is { MayJoinLane: true, Seat: not { MustRunAlone: true } }
                 && Array.Exists(attempt.Keys, Caller.Lane.HotKeys.Contains);
             held = usesLane ? [] : attempt.Keys;
-            attempt = BeginAttempt(usesLane ? 0 : (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds)));
+            uint holdMs = usesLane ? 0 : (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds));
+            attempt = BeginAttempt(new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs });
         }
     }
 
     /// <summary>An attempt that holds entities must not wait in the lane, whose round may wait for them.</summary>
-    private EntityTransaction BeginAttempt(uint holdMs)
+    private EntityTransaction BeginAttempt(Hold hold) => new(entities, hold, _deadline, cancellation) { MayJoinLane = hold.DurationMs == 0 };
+
+    /// <param name="mayGoAhead">Whether to return null at once for a key that looks unused. The attempt then waits for the read.</param>
+    private async Task<CallReply?> FindFirstReplyAsync(EntityTransaction attempt, bool mayGoAhead)
     {
-        var hold = new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs };
-        return new EntityTransaction(entities, hold, _deadline, cancellation) { MayJoinLane = holdMs == 0 };
+        if (key is null)
+        {
+            return null;
+        }
+
+        attempt.FirstReply = key.FirstReplyAsync(_deadline.Remaining, cancellation);
+        bool goesAhead = mayGoAhead && await key.LooksUnusedAsync(_deadline.Remaining, cancellation).ConfigureAwait(false);
+        return goesAhead && !attempt.FirstReply.IsCompleted ? null : await attempt.FirstReply.ConfigureAwait(false);
     }
+
+    /// <summary>Returns the offer that has committed; null if the body must run again.</summary>
+    private async Task<Offer?> TryConcludeAsync(EntityTransaction attempt, T? result, ExceptionDispatchInfo? failure)
+    {
+        Offer? offer = null;
+        try
+        {
+            if (failure is { SourceException: RequestTimedOutException or OperationCanceledException })
+            {
+                failure.Throw();
+            }
+
+            offer = OfferOf(attempt, result, failure);
+            return offer.IsEmpty || await TryCommitAsync(offer, attempt.Seat).ConfigureAwait(false) ? offer : null;
+        }
+        catch (Exception fault) when (MayComeFromStaleRead(fault, wasOffered: offer is not null))
+        {
+            if (await attempt.HasStaleReadsAsync().ConfigureAwait(false))
+            {
+                return null;
+            }
+
+            throw;
+        }
+    }
+
+    /// <summary>Whether a failure has kept the commit from checking the reads, and from taking effect.</summary>
+    private bool MayComeFromStaleRead(Exception fault, bool wasOffered) => !cancellation.IsCancellationRequested
+        && (wasOffered ? fault is RequestRefusedException : fault is not RequestTimedOutException);
 
     private async Task<(T?, ExceptionDispatchInfo?)> RunBodyAsync(EntityTransaction attempt, bool isOnCallersThread)
     {
@@ -104,13 +144,19 @@ internal sealed class TransactionRunner<T>(
             attempt.Calls.ThrowUnseenFailure();
             return (result, null);
         }
-        catch (Exception fault) when (fault is not (RequestTimedOutException or OperationCanceledException))
+        catch (Exception fault)
         {
             return (default, ExceptionDispatchInfo.Capture(fault));
         }
     }
 
     private static ByteString Encode(T? result) => result is EncodedResult encoded ? encoded.Bytes : Codec.Encode(result);
+
+    private static T Repeat(CallReply first)
+    {
+        EffectWatch.Note(first.Kind == ReplyKind.Done);
+        return (T)Decode(first)!;
+    }
 
     private static object? Decode(CallReply reply)
     {
