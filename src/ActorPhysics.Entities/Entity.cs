@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities;
@@ -13,7 +14,14 @@ public abstract class Entity
     protected string Id => Context.Id;
 
     /// <summary>When this handler began.</summary>
-    protected DateTimeOffset Now => Context.Now;
+    protected DateTimeOffset Now
+    {
+        get
+        {
+            Flow.Current?.HasReadTime = true;
+            return Context.Now;
+        }
+    }
 
     /// <summary>
     /// Whether the entity was stored before this call. It is stored once a handler changes its state or a collection, or sets a timer.

@@ -85,7 +85,13 @@ internal sealed class LocalCall(EntityRuntime runtime, ShardReader shard, Entity
             state = decodedMeanwhile with { Items = state.Items };
         }
 
-        HandlerServices services = runtime.Services with { Flow = _flow, Source = new WorkSource(_basis.MachineVersion), WaitEnds = _basis.Ends };
+        HandlerServices services = runtime.Services with
+        {
+            Flow = _flow,
+            Time = new WatchedClock(runtime.Services.Time, _flow),
+            Source = new WorkSource(_basis.MachineVersion),
+            WaitEnds = _basis.Ends,
+        };
         CallReply? reply = null;
         bool hasEffect = false;
         try
@@ -111,7 +117,8 @@ internal sealed class LocalCall(EntityRuntime runtime, ShardReader shard, Entity
         }
 
         // The leader confirms the state after the handler, so that it was current throughout the handler's other reads.
-        if (hasEffect || _flow.HasUsedClient)
+        // And only its queue keeps a handler from finding a deadline past that an uncommitted change has met.
+        if (hasEffect || _flow.HasUsedClient || _flow.HasReadTime)
         {
             predictor.OnNeededLeader();
             reply = null;

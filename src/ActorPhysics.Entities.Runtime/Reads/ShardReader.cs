@@ -138,9 +138,7 @@ internal sealed class ShardReader(EntityRuntime runtime, HostedGroup group, Repl
         }
     }
 
-    /// <summary>
-    /// A time at which the applied state was current. With a later one, a handler could find a deadline past that was extended in time.
-    /// </summary>
+    /// <summary>A time at which the applied state was current. A process judges its waits by it.</summary>
     private DateTimeOffset? TimeOfState(DateTimeOffset asked)
     {
         ulong loggedMs = replica.Engine.State.Time.UnixMilliseconds;

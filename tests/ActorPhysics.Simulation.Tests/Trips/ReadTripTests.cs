@@ -22,6 +22,8 @@ public sealed class ReadTripTests
         Sends,
         ReadsItem,
         ReadsOther,
+        ReadsNow,
+        ReadsClock,
         Hangs,
     }
 
@@ -88,6 +90,18 @@ public sealed class ReadTripTests
         Jar.Others = null;
 
         Assert.Contains("FollowerCallForwarded", _ends);
+    });
+
+    [Theory]
+    [InlineData(nameof(Twist.None), 1)]
+    [InlineData(nameof(Twist.ReadsNow), 2)]
+    [InlineData(nameof(Twist.ReadsClock), 2)]
+    public void A_handler_that_reads_the_time_sees_each_change_that_saw_an_earlier_time(string twist, int beans) => Play((world, jar) =>
+    {
+        world.Settle();
+        world.Begin(() => world.ClientOf(1).Get<Jar>(_id).AskAsync(new AddBean()), node: 1);
+
+        Assert.Equal(beans, world.Await(() => jar.AskAsync(new CountBeans(Enum.Parse<Twist>(twist)))));
     });
 
     [Fact]
@@ -203,7 +217,7 @@ public sealed class ReadTripTests
         public int Beans { get; set; }
     }
 
-    internal sealed class Jar : Entity<JarState>
+    internal sealed class Jar(TimeProvider clock) : Entity<JarState>
     {
         public static EntityStates<JarState>? Others { get; set; }
 
@@ -231,6 +245,8 @@ public sealed class ReadTripTests
                 Twist.Adds => Handle(new AddBean()),
                 Twist.ReadsItem => await Counts.GetAsync(Counts.Count - 1),
                 Twist.ReadsOther => (await Others!.GetAsync("other"))?.Beans ?? 0,
+                Twist.ReadsNow => Now > DateTimeOffset.UnixEpoch ? State.Beans : 0,
+                Twist.ReadsClock => clock.GetUtcNow() > DateTimeOffset.UnixEpoch ? State.Beans : 0,
                 Twist.Hangs => await new TaskCompletionSource<int>().Task,
                 _ => State.Beans,
             };

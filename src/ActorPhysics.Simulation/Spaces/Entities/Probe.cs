@@ -99,7 +99,8 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
 
     private int Run(ProbeCall call)
     {
-        HandlerRun run = history.BeginRun(Id, call, State.Writer, Now);
+        // A read that looked at the time would never be served locally.
+        HandlerRun run = history.BeginRun(Id, call, State.Writer, call.Action == ProbeAction.Read ? default : Now);
         switch (call.Action)
         {
             case ProbeAction.Write:
