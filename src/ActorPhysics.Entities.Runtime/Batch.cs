@@ -119,6 +119,14 @@ internal sealed class Batch(
             // After an await this may be the loop or a thread of the application's pool, which the next handler must not block.
             bool hasLeftThread = !run.IsCompleted;
             (Outcome outcome, Exception? fault) = await run.ConfigureAwait(false);
+            bool hasReadInRun = _running is { Call.Run: not null, Flow.HasUsedClient: true };
+            if (hasReadInRun && Results.Count > 0 && calls[Results.Count - 1].Run == _running.Call.Run)
+            {
+                // Its reads must see what the messages before it have stored, so it runs again after their commit.
+                State = before;
+                break;
+            }
+
             if (type is not null && UniqueValues.GainedBy(type, before.Bytes, State.Bytes) is [_, ..] gained)
             {
                 if (Results.Count > 0)
@@ -149,6 +157,9 @@ internal sealed class Batch(
             isFull = Results.Count == calls.Count || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
                 || time.GetElapsedTime(began) >= FullTime || (hasLeftThread && !RunGoesOn());
             isFull |= _running.Call.Target is not null && !_running.Call.IsDeliveredBy(outcome.Reply);
+
+            // The next message most likely reads too, and would run twice.
+            isFull |= hasReadInRun;
 
             // The next call must see the tombstone, or the collections that come back.
             isFull |= outcome is { Erases: true } or { PutBack: not null };

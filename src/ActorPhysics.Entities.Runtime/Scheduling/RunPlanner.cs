@@ -23,7 +23,7 @@ internal sealed class RunPlanner
 
     public void AddFollowers(ShardView view, Attempt head, int slots)
     {
-        if (head.Row.Run is not { } run || !MayLead(head) || !MayShareRequest(view, head))
+        if (head.Row.Run is not { } run || !MayLead(head) || !MayShareRequest(view, head) || IsUrgent(view, head.Item))
         {
             return;
         }
@@ -42,6 +42,10 @@ internal sealed class RunPlanner
             }
 
             followers.Add(next);
+            if (IsUrgent(view, next.Item))
+            {
+                break;
+            }
         }
 
         head.Followers = followers;
@@ -76,6 +80,13 @@ internal sealed class RunPlanner
     private static bool MayShareRequest(ShardView view, Attempt message) =>
         message.Item.Call is { Origin: null } call && !EntityRequests.IsInternal(call.Key.Span)
         && !JobMessages.IsHold(call.Message) && !JobMessages.IsContinuation(call.Message) && !RestoredWork.MustWait(view, message);
+
+    /// <summary>Whether a question could miss its deadline, or lose to its step's other waits, if its reply waited for followers.</summary>
+    private static bool IsUrgent(ShardView view, OwedItem message)
+    {
+        ulong soon = view.Time.UnixMilliseconds + (2 * (ulong)HandlerRun.Limit.TotalMilliseconds);
+        return Questions.IsQuestion(message) && (message.Call.Message.StepTag != 0 || (message.Deadline != 0 && message.Deadline <= soon));
+    }
 
     private static int BytesOf(Attempt message) => message.Item.Call.CalculateSize() + message.Lane.Length + OverheadBytes;
 
