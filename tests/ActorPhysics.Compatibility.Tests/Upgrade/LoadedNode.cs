@@ -110,12 +110,19 @@ internal static class LoadedNode
         }
     }
 
-    /// <returns>Both results, or the fate of a transaction that did not commit.</returns>
+    /// <returns>Both results, or the fate of a transaction that did not commit or whose votes came too late.</returns>
     private static async Task<string> ExecuteAsync(TransactionClient client, string command, TimeSpan timeout)
     {
         byte[] json = Encoding.UTF8.GetBytes($"\"{command}\"");
         TransactionOutcome outcome = await client.ExecuteAsync([TransactionStep.Do(new GroupId(1), json), TransactionStep.Do(new GroupId(2), json)], timeout);
         outcome = outcome.Fate == TransactionFate.Unknown ? await client.AskAsync(outcome.Handle, Patience) : outcome;
+
+        // A lookup has no results of several parts, and a client may learn of a commit before it has heard every part's vote.
+        if (outcome is { IsCommitted: true, Results.IsEmpty: true } && outcome.Proofs.Count(proof => proof.Vote != default) < 2)
+        {
+            return nameof(TransactionFate.Committed);
+        }
+
         return outcome.IsCommitted ? string.Join(' ', outcome.Results.Select(result => Encoding.UTF8.GetString(result.Span))) : outcome.Fate.ToString();
     }
 

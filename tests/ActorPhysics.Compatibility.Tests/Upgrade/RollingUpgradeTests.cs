@@ -75,9 +75,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         await entities.CheckArchiveAsync(cluster.Folder);
 
         // No commit was lost or applied twice, no abort took effect, and both groups saw the same order.
-        // A commit whose outcome was looked up late has no results, and stands for exactly one missing count.
+        // Only a commit whose votes its client has not heard may lack results. It stands for exactly one missing count.
         string[] commits = [.. outcomes.SelectMany(line => line.Split(';'))];
-        string[] results = [.. commits.Where(each => each != "").OrderBy(each => each.Length).ThenBy(each => each, StringComparer.Ordinal)];
+        string[] results = [.. commits.Where(each => each != "Committed").OrderBy(each => each.Length).ThenBy(each => each, StringComparer.Ordinal)];
         string[] counts = [.. Enumerable.Range(1, commits.Length).Select(count => $"{count} {count}")];
         Assert.Equal(counts.Intersect(results, StringComparer.Ordinal), results);
         Assert.Equal(counts[^1], results[^1]);
