@@ -370,7 +370,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                 }
             }
 
-            marks = EntityMarks.Read(tables, key.Span, batch, replica.Engine.State.Time);
+            marks = EntityMarks.Read(tables, key.Span, batch, replica.Engine.State.MachineVersion, replica.Engine.State.Time);
         }
         catch (InvariantViolationException storeFailed)
         {

@@ -222,7 +222,7 @@ internal sealed class Batch(
                 return (new Outcome { Reply = new CallReply() }, null);
             }
 
-            var source = new WorkSource(machineVersion, call.Origin, Marks.Firing, Marks.HeadStartOfFiring);
+            WorkSource source = Marks.SourceOf(call.Origin, machineVersion, nowMs);
             WaitEnds? ends = Marks.EndsFor(call.Call, WaitEnds);
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
             StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
@@ -241,7 +241,7 @@ internal sealed class Batch(
             if (call.IsDelivery)
             {
                 runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
-                LegacyKeys.RemoveSubjects(outcome, source, owner.Key, services.Flows.Logger);
+                KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
             }
 
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -16,6 +17,10 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     /// <summary>The <see cref="HeadStart"/> of that firing.</summary>
     public ulong HeadStartOfFiring { get; init; }
 
+    public ulong DueOfFiring { get; init; }
+
+    public RestoreHistory Restores { get; init; }
+
     /// <inheritdoc cref="RepeatedWaits.HeadStartOfDelay"/>
     public ulong? HeadStartOfDelay { get; init; }
 
@@ -25,12 +30,17 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     /// <summary>Whether a restore has erased the entity, and an operator has neither put it back nor dropped its note.</summary>
     public bool IsUnsettled { get; init; }
 
-    public static EntityMarks Read(EntityTables tables, ReadOnlySpan<byte> entity, List<PendingCall> batch, LogTime now)
+    public static EntityMarks Read(EntityTables tables, ReadOnlySpan<byte> entity, List<PendingCall> batch, int machineVersion, LogTime now)
     {
         TimerRow? timer = batch is [{ Origin: { TimerToken: not 0 } origin }, ..] ? TimerRows.FindAwaited(tables, entity, origin) : null;
         EntityMarks marks = timer is null
             ? default
             : new EntityMarks { Firing = EffectIds.OfFiring(entity, timer), HeadStartOfFiring = HeadStart.Of(tables, timer, now) };
+        if (batch.Exists(static each => each.IsDelivery))
+        {
+            marks = marks with { DueOfFiring = timer?.Due ?? 0, Restores = RestoreHistory.Read(tables, entity, machineVersion, now) };
+        }
+
         if (batch.TrueForAll(static each => each.Call is { Queued: null, Repair: null }))
         {
             return marks;
@@ -48,6 +58,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         return marks with { AreRead = true, Erasure = erasure, PutBackToken = token, IsPutBack = isPutBack, IsUnsettled = isUnsettled };
     }
 
+    public WorkSource SourceOf(Origin origin, int machineVersion, ulong nowMs) =>
+        new(machineVersion, origin, Firing, HeadStartOfFiring) { DueOfFiring = DueOfFiring, Restores = Restores, NowMs = nowMs };
+
     /// <summary>A repeated message that first came before the step's delay does not see that as overdue. A noted answer has its own time.</summary>
     public WaitEnds? EndsFor(EntityCall call, WaitEnds? ends)
     {
@@ -57,7 +70,8 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
             return new WaitEnds(ends) { Answers = { new StepAnswer { Tag = call.Message.StepTag, Time = call.Origin.SentAt } } };
         }
 
-        if (ends is not null && call.Origin?.HeadStartMs > HeadStartOfDelay && ends.Answers.All(each => each.Tag != call.Message.StepTag))
+        if (ends is not null && HeadStart.LengthOf(call.Origin?.HeadStartMs ?? 0) > HeadStartOfDelay
+            && ends.Answers.All(each => each.Tag != call.Message.StepTag))
         {
             ends = ends.Clone();
             ends.ClearDelayDue();

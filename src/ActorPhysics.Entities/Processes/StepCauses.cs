@@ -40,19 +40,31 @@ internal sealed class StepCauses
         _cause = _handled;
     }
 
+    /// <summary>Null unless a step has run that may have had other ids the first time.</summary>
+    public StepDoubt? Doubt { get; private set; }
+
     private ProcessState State => (ProcessState)_context.State;
 
     private bool HasMoved => State.StepCount != _stepCount;
 
-    private bool IsLegacy => _stored?.IsLegacy ?? (_waits.Length > 0 || _context.Source.RepeatsLegacy);
+    private bool IsStoredWaitLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
+
+    /// <summary>A cluster that never ran release 0.5.0 marks no work, and knows an import from it only by its wait.</summary>
+    private bool IsNewWaitLegacy =>
+        _context.Source.RepeatsLegacy || (IsStoredWaitLegacy && _context.Source is { MayRepeat: true, Restores.KnowsUpgrade: false });
 
     /// <summary>Call before the stored wait's step runs, or is put off.</summary>
     public void OnEnded(StoredWait wait)
     {
         _hasEnded = _context.Source.TakesCauses && !HasMoved;
-        if (IsLegacy && _context.Source.MayRepeat && Array.Exists(_waits, other => other != wait && other.Then == wait.Then))
+        bool hasRival = Array.Exists(_waits, other => other != wait && other.Then == wait.Then);
+        if (hasRival && IsStoredWaitLegacy && FindLostMs() is { } lostMs)
         {
-            LegacyKeys.Report(_context.Logger, _entity, $"another wait led to {wait.Then} the first time");
+            RaiseDoubt(lostMs);
+        }
+        else if (wait.Kind == StoredWait.Condition ? MayRepeatLegacyWait() : HasLostDelay())
+        {
+            RaiseDoubt(lengthMs: 0);
         }
 
         if (!_hasEnded || _stored is null)
@@ -60,11 +72,11 @@ internal sealed class StepCauses
             return;
         }
 
-        if (_stored.HasEnded || wait.Kind == StoredWait.Delay)
+        if (_stored.HasEnded || wait.Kind == StoredWait.Delay || (wait.Kind == StoredWait.Answer && hasRival && !_stored.IsLegacy))
         {
             SwitchTo(_stored.Id);
         }
-        else if (wait.Kind == StoredWait.Condition)
+        else if (wait.Kind == StoredWait.Condition && !_stored.IsLegacy)
         {
             OnMet(_stored.Id, wait.Then, Array.Find(_waits, static other => other.Kind == StoredWait.Delay)?.Then);
         }
@@ -73,7 +85,11 @@ internal sealed class StepCauses
     /// <summary>A condition that holds at once may hold only later when the work is done again, so both give the same cause.</summary>
     public void OnPassed(Step step, StepMethod next)
     {
-        if (step.Next is null && _cause is not null)
+        if (step.Next is null && IsNewWaitLegacy)
+        {
+            RaiseDoubt(lengthMs: 0);
+        }
+        else if (step.Next is null && _cause is not null)
         {
             OnMet(WaitAfter(_cause), next.Name, step.Waits.OfType<DelayWait>().MinBy(static wait => wait.Delay)?.Then.Name);
         }
@@ -121,7 +137,7 @@ internal sealed class StepCauses
         {
             _ when !HasMoved && !_hasEnded => _stored,
             null => new WaitCause(StoredCause.Create(_context), HasEnded: !HasMoved, IsLegacy: false),
-            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, IsLegacy),
+            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, IsNewWaitLegacy),
         };
         wait?.StoreIn(State, _entity);
     }
@@ -133,13 +149,40 @@ internal sealed class StepCauses
     /// <summary>A step that the delay leads to is due in any case. Any other is work of the request from which the message descends.</summary>
     private void OnMet(ByteString wait, string step, string? stepOfDelay)
     {
-        if (_handled is not null && !IsLegacy)
+        if (_handled is not null)
         {
             SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause!)}"));
         }
-        else if (_context.Source.RepeatsLegacy)
+    }
+
+    private bool MayRepeatLegacyWait() => _context.Source.RepeatsLegacy || (IsStoredWaitLegacy && _context.Source.MayRepeat);
+
+    /// <summary>A state of release 0.5.0 that is put back without its timers gets a delay with a new id.</summary>
+    private bool HasLostDelay() => _stored is null && _context.Source is { MayRepeat: true, Origin.TimerToken: not 0, Firing: { } firing }
+        && EffectIds.RootOf(firing) == EffectIds.RootOf(EffectIds.OfClock(1, ""));
+
+    /// <summary>
+    /// For how long a lost history may have gone on after it ended the stored legacy wait; null if the wait has been through no restore. That may
+    /// have been early, so even a delay that falls due after the restore can repeat a step.
+    /// </summary>
+    private ulong? FindLostMs()
+    {
+        WorkSource source = _context.Source;
+        ulong since = (ulong)Math.Max(0, State.StepSince?.ToUnixTimeMilliseconds() ?? 0);
+        if (source.Restores is { WasPutBack: false, RestoredAt: var restoredAt } && since < restoredAt)
         {
-            LegacyKeys.Report(_context.Logger, _entity, "the process first began after an upgrade, or something else ended this wait");
+            return restoredAt - since;
+        }
+
+        return _stored is not null || source.MayRepeat || source.Restores.WasPutBack ? source.NowMs - Math.Min(source.NowMs, since) : null;
+    }
+
+    /// <summary>A client's own call is new work.</summary>
+    private void RaiseDoubt(ulong lengthMs)
+    {
+        if (_context.Source.Id is not null)
+        {
+            Doubt ??= new StepDoubt(_context.Outcome, lengthMs);
         }
     }
 

@@ -8,7 +8,7 @@ namespace ActorPhysics.Entities.Processes;
 /// that never comes, and drops it with them.
 /// </summary>
 /// <param name="HasEnded">The wait has ended under this cause, and its step was missing.</param>
-/// <param name="IsLegacy">Release 0.5.0 began the process, so a step after a condition derives from the message that was handled.</param>
+/// <param name="IsLegacy">The wait repeats one of release 0.5.0, so a step after a condition derives from the message that was handled.</param>
 internal sealed record WaitCause(ByteString Id, bool HasEnded, bool IsLegacy)
 {
     private const string Name = "$keys";

@@ -30,7 +30,7 @@ internal sealed partial class SubjectWarnings
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "A handler of '{Type}' makes several calls to '{Destination}' ({Request}) whose idempotency keys follow from their order. If it "
-            + "makes other ones after a restore, a key can go to the wrong call. Let the request implement IHasSubject")]
+        Message = "A handler of '{Type}' makes several calls to '{Destination}' ({Request}) whose idempotency keys follow from their order. A "
+            + "restore cannot tell which had which key, and holds them if they differ. Let the request implement IHasSubject")]
     private static partial void KeysFollowOrder(ILogger logger, string type, string destination, string request);
 }

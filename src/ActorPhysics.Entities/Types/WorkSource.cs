@@ -11,11 +11,20 @@ namespace ActorPhysics.Entities.Types;
 /// <param name="Firing">The id of the firing, if the origin is a timer.</param>
 internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = null, ByteString? Firing = null, ulong HeadStartOfFiring = 0)
 {
+    public ulong DueOfFiring { get; init; }
+
+    public RestoreHistory Restores { get; init; }
+
+    public ulong NowMs { get; init; }
+
+    /// <summary>Whether it may have had another id the first time.</summary>
+    public bool IsInDoubt => HeadStart.DoubtOf(HeadStartMs) != KeyDoubt.None;
+
     /// <summary>Whether the work may have been done before a restore or put-back.</summary>
     public bool MayRepeat => HeadStartMs > 0;
 
     /// <inheritdoc cref="HeadStart.IsLegacy"/>
-    public bool RepeatsLegacy => HeadStart.IsLegacy(HeadStartMs);
+    public bool RepeatsLegacy => HeadStart.IsLegacy(HeadStartMs) || Restores.MayPrecedeUpgrade(HeadStartMs, NowMs);
 
     /// <summary>Whether work can name a cause of its own. A new shard takes its first calls at version 1, a moment before that is raised.</summary>
     public bool TakesCauses => MachineVersion is 1 or >= EntityRequests.KeptStateVersion;

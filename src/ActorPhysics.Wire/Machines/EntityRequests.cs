@@ -162,6 +162,7 @@ internal static class EntityRequests
         {
             Outcome outcome = command.Commit.Outcomes[i];
             int needed = outcome is { Settles: not null } or { KeepsReceipt: true } or { ReleasesAnswers: not null } ? LongCallsVersion
+                : RepeatedWork.HasDoubt(outcome) ? LongCallsVersion
                 : NeedsKeptStateVersion(outcome) ? KeptStateVersion
                 : NeedsProcessVersion(outcome) ? ProcessVersion
                 : NeedsTombstoneVersion(outcome) ? TombstoneVersion
@@ -295,10 +296,10 @@ internal static class EntityRequests
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
 
-    /// <summary>Only the machine writes what a timer knows of dead letters, restores and rewinds.</summary>
+    /// <summary>Only the machine writes what a timer knows of dead letters and rewinds.</summary>
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
-        and { Cause.Length: 0 or EffectIdBytes, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0, FormerSetAt: 0 };
+        and { Cause.Length: 0 or EffectIdBytes, DeadLetter.IsEmpty: true, IsDead: false, FirstDue: 0, FormerSetAt: 0 };
 
     private static bool IsValid(Ticket? ticket) =>
         ticket is { Limit: > 0, Time: <= MaxTime, Lane: { Length: <= 2 * MaxKeyBytes, Span: [(byte)'l', .. var lane] } }

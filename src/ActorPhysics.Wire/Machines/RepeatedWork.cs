@@ -12,6 +12,11 @@ internal static class RepeatedWork
         || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.KeepsCause || !timer.Cause.IsEmpty))
         || (outcome.Sends.Count > 0 && outcome.Sends.Any(IsIn));
 
+    /// <summary>Whether it has work whose id is in doubt, which needs <see cref="EntityRequests.LongCallsVersion"/>.</summary>
+    public static bool HasDoubt(Outcome outcome) =>
+        (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.HeadStartMs != 0))
+        || (outcome.Sends.Count > 0 && outcome.Sends.Any(HasDoubt));
+
     /// <summary>Leaves a handler's work with the ids that an earlier version gives it.</summary>
     public static void RemoveFrom(Outcome outcome)
     {
@@ -28,6 +33,8 @@ internal static class RepeatedWork
             send.Subject = "";
         }
     }
+
+    private static bool HasDoubt(Send send) => send.HeadStartMs != 0 || (send.Questions.Count > 0 && send.Questions.Any(HasDoubt));
 
     private static bool IsIn(Send send) =>
         send is not { Cause.IsEmpty: true, Firing: null, Subject: "" } || (send.Questions.Count > 0 && send.Questions.Any(IsIn));

@@ -1,3 +1,5 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
@@ -18,6 +20,7 @@ public sealed class RepeatedKeysTests
     private const string Hourly = "0 * * * *";
 
     private readonly TestShard _shard = new(EntityRequests.KeptStateVersion);
+    private readonly TestShard _earlier = new(EntityRequests.ProcessVersion);
     private EntityTypes _build = BuildOf(typeof(Loan));
 
     [Theory]
@@ -26,26 +29,16 @@ public sealed class RepeatedKeysTests
     [InlineData(true, "0 0-23 * * *", 3)]
     public async Task A_scheduled_time_has_one_key_however_late_it_is_sent(bool catchesUp, string cron, int repeated)
     {
-        await DeclareAsync(_shard, Hourly);
+        await DeclareAsync(_shard, Hourly, catchesUp);
         TestShard restored = _shard.Restore(incarnation: 8);
-        await DeclareAsync(_shard, cron);
-        await DeclareAsync(restored, cron);
+        await DeclareAsync(_shard, cron, catchesUp);
+        await DeclareAsync(restored, cron, catchesUp);
 
         await RunAsync(_shard, HourMs, HourMs, HourMs);
         await RunAsync(restored, 3 * HourMs);
 
         Assert.Equal(3, ChargesOf(_shard).Values.Distinct().Count());
         Assert.Equal(ChargesOf(_shard).TakeLast(repeated), ChargesOf(restored));
-
-        async Task DeclareAsync(TestShard shard, string times)
-        {
-            _build = BuildOf(typeof(Loan));
-            var schedule = new Schedule { Cron = times, TimeZone = "UTC" };
-            _build.AddSchedule("fee", new DeclaredSchedule(schedule, typeof(Loan), time => ("a", new Pay($"{time:HH}")), catchesUp));
-            EntityType type = _build.Require(typeof(ScheduleEntity));
-            var declare = new DeclareSchedule(times, "UTC", DateTimeOffset.MaxValue);
-            await HandleAsync(shard, new EntityCall { Key = type.KeyOf("fee"), Message = type.HandlerOf(declare).Encode(declare) }, new Origin());
-        }
     }
 
     [Theory]
@@ -120,7 +113,7 @@ public sealed class RepeatedKeysTests
         await RunAsync(earlier, 0);
         Send(earlier, isSigned ? [new Open(HasDelay: true), new Sign(), new Confirm()] : [new Open(HasDelay: true)]);
         TestShard restored = earlier.Restore(incarnation: 8);
-        restored.Raise(EntityRequests.KeptStateVersion);
+        restored.Raise(EntityRequests.LongCallsVersion);
 
         await RunAsync(earlier, 0, HourMs);
         await RunAsync(restored, 0, HourMs);
@@ -140,6 +133,114 @@ public sealed class RepeatedKeysTests
         await RunAsync(restored, 0);
 
         Assert.Equal(Assert.Single(ChargesOf(earlier)), Assert.Single(ChargesOf(restored)));
+        Assert.Equal((1, 1), CallsOf(restored));
+    }
+
+    [Theory]
+    [InlineData(1, Hourly, 0)]
+    [InlineData(3, Hourly, 2)]
+    [InlineData(3, "0 0-23 * * *", 3)]
+    public async Task The_calls_of_a_time_that_the_earlier_version_may_have_caught_up_on_are_held(uint hours, string cron, int held)
+    {
+        await DeclareAsync(_earlier, Hourly, catchesUp: true);
+        TestShard restored = RestoreAndUpgrade(_earlier, hours * HourMs);
+        await DeclareAsync(restored, cron, catchesUp: true);
+
+        await RunAsync(_earlier, hours * HourMs);
+        await RunAsync(restored, 0, HourMs);
+
+        Assert.Equal(ChargesOf(_earlier).First(), Assert.Single(ChargesOf(restored).Intersect(ChargesOf(_earlier))));
+        Assert.Equal((hours + 1, held), CallsOf(restored));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2 * HourMs)]
+    public async Task A_step_that_another_wait_of_the_earlier_version_may_have_led_to_is_held_only_after_a_restore(ulong lostMs)
+    {
+        Send(_earlier, new Open(HasDelay: true));
+        await RunAsync(_earlier, 0);
+        TestShard restored = RestoreAndUpgrade(_earlier, lostMs);
+        _earlier.Raise(EntityRequests.LongCallsVersion);
+
+        await RunAsync(_earlier, HourMs);
+        await RunAsync(restored, HourMs, HourMs);
+
+        Assert.Equal((1, 0), CallsOf(_earlier));
+        Assert.Equal((1, 1), CallsOf(restored));
+    }
+
+    [Fact]
+    public async Task A_process_of_the_earlier_version_has_certain_keys_from_its_first_wait_after_the_upgrade()
+    {
+        Send(_earlier, new Open(HasDelay: true));
+        await RunAsync(_earlier, 0);
+        _earlier.Raise(EntityRequests.LongCallsVersion);
+        Send(_earlier, new Open(HasDelay: true));
+        await RunAsync(_earlier, 0);
+        TestShard restored = _earlier.Restore(incarnation: 8);
+
+        await SignAsync(_earlier);
+        await RunAsync(restored, HourMs, HourMs);
+
+        Assert.Equal(ChargesOf(_earlier), ChargesOf(restored));
+        Assert.Equal((1, 0), CallsOf(restored));
+    }
+
+    [Fact]
+    public async Task A_call_with_a_subject_that_may_first_have_run_after_the_upgrade_is_held()
+    {
+        Send(_earlier, new Pay("plain"), new PayAll("a"));
+        TestShard restored = RestoreAndUpgrade(_earlier);
+
+        await RunAsync(restored, 0);
+
+        Assert.Equal((2, 1), CallsOf(restored));
+    }
+
+    [Fact]
+    public async Task Work_in_doubt_waits_in_a_shard_that_cannot_hold_calls()
+    {
+        Send(_earlier, new PayAll("a"));
+        TestShard restored = _earlier.Restore(incarnation: 8);
+
+        EntityException wait = await Assert.ThrowsAsync<EntityException>(() => RunAsync(restored, 0));
+
+        Assert.Equal(EntityFailure.SetAside, wait.Failure);
+    }
+
+    [Theory]
+    [InlineData("ab", 2)]
+    [InlineData("aa", 0)]
+    public async Task Repeated_calls_that_only_their_order_tells_apart_are_held(string invoices, int held)
+    {
+        Send(_shard, new PayEach(invoices), new PayAll("ab"));
+        TestShard restored = RestoreAndUpgrade(_shard);
+
+        await RunAsync(_shard, 0);
+        await RunAsync(restored, 0);
+
+        Assert.Equal((4, 0), CallsOf(_shard));
+        Assert.Equal((4, held), CallsOf(restored));
+    }
+
+    [Fact]
+    public async Task A_step_has_one_key_whichever_answer_leads_to_it()
+    {
+        Send(_shard, new Compare());
+        await RunAsync(_shard, 0);
+        TestShard restored = RestoreAndUpgrade(_shard);
+
+        Assert.Equal(await ChargeAfterAsync(_shard, "east"), await ChargeAfterAsync(restored, "west"));
+
+        async Task<EffectId> ChargeAfterAsync(TestShard shard, string bank)
+        {
+            shard.Paused = PausedQueues.All.With(bank, isPaused: false);
+            var answered = new Settlement { Answer = new ServiceAnswer { Body = ByteString.CopyFromUtf8("1") } };
+            shard.End(Assert.Single(shard.Plan()), new AttemptResult(answered, DeliveryOutcome.Delivered));
+            await RunAsync(shard, 0);
+            return Assert.Single(OwedListing.ReadPending(shard.Machine.Tables, "cards")).Id;
+        }
     }
 
     [Theory]
@@ -196,6 +297,39 @@ public sealed class RepeatedKeysTests
         .ReadPendingOf(shard.Machine.Tables, ByteString.CopyFromUtf8("loan/a"))
         .ToDictionary(item => item.Call.Message.Json.ToStringUtf8(), item => item.Id, StringComparer.Ordinal);
 
+    private static WorkSource SourceOf(TestShard shard, ByteString entity, Origin origin)
+    {
+        EntityTables tables = shard.Machine.Tables;
+        TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
+        var marks = new EntityMarks
+        {
+            HeadStartOfFiring = timer is null ? 0 : HeadStart.Of(tables, timer, new LogTime(shard.Now)),
+            DueOfFiring = timer?.Due ?? 0,
+            Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, new LogTime(shard.Now)),
+        };
+        return marks.SourceOf(origin, shard.State.MachineVersion, shard.Now);
+    }
+
+    private static TestShard RestoreAndUpgrade(TestShard shard, ulong afterMs = 0)
+    {
+        TestShard restored = shard.Restore(incarnation: 8);
+        restored.Wait(afterMs);
+        restored.Raise(EntityRequests.LongCallsVersion);
+        return restored;
+    }
+
+    private static (long Pending, long Held) CallsOf(TestShard shard) => (shard.Queue("cards").Pending, shard.Queue("cards").Dead);
+
+    private async Task DeclareAsync(TestShard shard, string times, bool catchesUp)
+    {
+        _build = BuildOf(typeof(Loan));
+        var schedule = new Schedule { Cron = times, TimeZone = "UTC" };
+        _build.AddSchedule("fee", new DeclaredSchedule(schedule, typeof(Loan), time => ("a", new Pay($"{time:HH}")), catchesUp));
+        EntityType type = _build.Require(typeof(ScheduleEntity));
+        var declare = new DeclareSchedule(times, "UTC", DateTimeOffset.MaxValue);
+        await HandleAsync(shard, new EntityCall { Key = type.KeyOf("fee"), Message = type.HandlerOf(declare).Encode(declare) }, new Origin());
+    }
+
     private Message Encode(object message) => _build.Require("loan").HandlerOf(message).Encode(message);
 
     private void Send(TestShard shard, params object[] messages) =>
@@ -239,9 +373,11 @@ public sealed class RepeatedKeysTests
     {
         EntityType type = _build.Find(call.Key.Span)!;
         EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
-        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = new(shard.State.MachineVersion, origin, id) };
+        WorkSource source = SourceOf(shard, call.Key, origin) with { Firing = id };
+        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source };
         var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
         (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services, now: now);
+        KeyDoubts.Check(outcome, source, call.Key, logger: null);
         outcome.Origin = origin;
         outcome.NextDue = call.Schedule is null ? 0 : Calendar.FindNext(call.Schedule, shard.Now);
         outcome.FitTo(shard.State.MachineVersion, row.State);
@@ -262,6 +398,12 @@ public sealed class RepeatedKeysTests
     internal sealed record Pay(string What);
 
     internal sealed record PayAll(string Invoices);
+
+    internal sealed record PayEach(string Invoices);
+
+    internal sealed record Compare;
+
+    internal sealed record Quote : IRequest<int>;
 
     internal sealed record PayInvoice(string Invoice) : IHasSubject
     {
@@ -297,6 +439,14 @@ public sealed class RepeatedKeysTests
         public void Handle(Pay pay) => Call("cards", pay);
 
         public void Handle(PayAll all) => all.Invoices.ToList().ForEach(invoice => Call("cards", new PayInvoice($"{invoice}")));
+
+        public void Handle(PayEach each) => each.Invoices.ToList().ForEach(invoice => Call("cards", new Pay($"{invoice}")));
+
+        public void Handle(Compare _) => MoveTo(AskBanks);
+
+        private Step AskBanks() => Call("east", new Quote(), then: Quoted).Or(Call("west", new Quote(), then: Quoted));
+
+        private Step Quoted(Answer<Quote, int> _) => GoTo(Charge);
 
         private Step Wait() => When(IsAgreed, then: Charge);
 

@@ -64,7 +64,7 @@ internal static class DeadLetterErasures
     }
 
     public static bool IsOfErased(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead) =>
-        ErasedWork.MarkOf(tables, EntityKeys.EntityOf(key), dead.Item) != 0;
+        !HeldCalls.IsLetter(dead) && ErasedWork.MarkOf(tables, EntityKeys.EntityOf(key), dead.Item) != 0;
 
     /// <summary>The letter itself stays, since it may stand for a refund that somebody must now make by hand.</summary>
     public static DeadRow WithoutData(DeadRow dead)

@@ -78,7 +78,11 @@ internal static class DeadLetters
 
             Remove(tables, key);
             change = change with { Changed = change.Changed + 1 };
-            if (action == DeadLetterAction.Drop && !IsAwaitedByFanOut(tables, key, dead))
+            if (HeldCalls.IsLetter(dead))
+            {
+                HeldCalls.Decide(tables, context, EntityKeys.EntityOf(key), dead.Item, action);
+            }
+            else if (action == DeadLetterAction.Drop && !IsAwaitedByFanOut(tables, key, dead))
             {
                 Drop(tables, EntityKeys.EntityOf(key), dead.Item);
             }
@@ -121,13 +125,18 @@ internal static class DeadLetters
     private static void Requeue(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, DeadRow dead, bool isForced)
     {
         OwedItem former = dead.Item;
+        ulong headStart = HeadStart.Of(tables, former, context.Time);
+
+        // Whoever forces a held job has decided about its calls. A shard without the upgrade may have a replica of release 0.5.0.
+        bool endsDoubt = isForced && dead.IsInDoubt && tables.Catalog.KeysUpgrade is not null;
         tables.Lanes.Add(context, entity, new OwedItem
         {
             Id = former.Id,
             Queue = former.Queue,
             LimitKey = former.LimitKey,
             Call = former.Call,
-            HeadStartMs = HeadStart.Of(tables, former, context.Time),
+            HeadStartMs = endsDoubt ? HeadStart.WithoutDoubt(headStart) : headStart,
+            HeldAs = former.HeldAs,
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Clocks;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -14,8 +15,31 @@ internal static class HeadStart
     // A delay is subtracted as from any head start, and leaves the mark or a little less when nothing remains.
     private const ulong LegacyMark = 1UL << 60;
 
+    /// <summary>The milliseconds without the marks.</summary>
+    public static ulong LengthOf(ulong headStart) => headStart % LegacyMark is var length and < LegacyMark / 2 ? length : 0;
+
     /// <summary>Whether the work may first have been done with the ids of release 0.5.0.</summary>
-    public static bool IsLegacy(ulong headStart) => headStart > LegacyMark;
+    public static bool IsLegacy(ulong headStart) => (MarksOf(headStart) & LegacyMark) != 0;
+
+    public static KeyDoubt DoubtOf(ulong headStart) => (KeyDoubt)(MarksOf(headStart) & ~LegacyMark);
+
+    /// <summary>A head start that marks a doubt. It outlasts a timer that is due at once by the clock of its setter.</summary>
+    public static ulong InDoubt(KeyDoubt doubt, ulong lengthMs = 0) => (ulong)doubt + Math.Max(lengthMs, ClockSkew.MaxMs);
+
+    public static ulong WithoutDoubt(ulong headStart) => headStart - (ulong)DoubtOf(headStart);
+
+    /// <summary>The longer of the two, with the marks of both.</summary>
+    public static ulong Combine(ulong headStart, ulong other) =>
+        other == 0 ? headStart : MarksOf(headStart) | MarksOf(other) | Math.Max(LengthOf(headStart), LengthOf(other));
+
+    /// <summary>Only a shard with a <see cref="KeysUpgrade"/> drops marks that have run out, since release 0.5.0 would not.</summary>
+    public static void ExpectMarks(EntityTables tables, ulong headStart, int machineVersion)
+    {
+        if (headStart >= LegacyMark && machineVersion >= EntityRequests.LongCallsVersion && tables.Catalog.KeysUpgrade is null)
+        {
+            tables.ChangeCatalog().KeysUpgrade = new KeysUpgrade();
+        }
+    }
 
     public static void NoteUpgrade(EntityTables tables, LogTime now) =>
         tables.ChangeCatalog().KeysUpgrade = new KeysUpgrade { Time = now.UnixMilliseconds, RestoredClock = tables.Catalog.RestoredClock };
@@ -58,15 +82,17 @@ internal static class HeadStart
     /// <param name="restored">From the shard's last restore.</param>
     private static ulong Join(KeysUpgrade? upgrade, ulong inherited, ulong restored, ulong clock, ulong due)
     {
-        if (upgrade is null || IsLegacy(inherited))
+        if (upgrade is null)
         {
             return Math.Max(inherited, restored);
         }
 
-        inherited = inherited > LegacyMark / 2 ? 0 : inherited;
+        inherited = LengthOf(inherited) == 0 ? 0 : inherited;
         bool isLegacy = due <= upgrade.Time && (inherited > 0 || (restored > 0 && clock <= upgrade.RestoredClock));
-        return Math.Max(inherited, restored) + (isLegacy ? LegacyMark : 0);
+        return Combine(inherited, restored) | (isLegacy ? LegacyMark : 0);
     }
+
+    private static ulong MarksOf(ulong headStart) => LengthOf(headStart) is > 0 and var length ? headStart - length : 0;
 
     /// <summary>The former cluster had ended by the restore, by a clock that may differ.</summary>
     private static ulong Since(EntityTables tables, ulong time, LogTime now)

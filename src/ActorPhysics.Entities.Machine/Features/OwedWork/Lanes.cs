@@ -55,6 +55,7 @@ internal sealed class Lanes(EntityTables tables)
         BytesPerItem += ((2 * key.Length) + item.CalculateSize() + RowOverheadBytes - BytesPerItem) / AveragedItems;
         LaneRow? lane = item.IsUnordered ? null : Find(key);
         item.Position = lane?.End ?? 0;
+        HeldCalls.HoldIfInDoubt(tables, context, entity, item);
         if (lane is null)
         {
             MakeHead(context, key, new LaneRow { End = 1 }, item);
@@ -128,9 +129,11 @@ internal sealed class Lanes(EntityTables tables)
         Rank(key, lane, state, rank);
     }
 
-    /// <summary>Removes an item's name and deadline, so that nothing cancels it any more.</summary>
+    /// <summary>Removes an item's name, deadline and hold, so that nothing cancels it any more.</summary>
     public void Release(ReadOnlySpan<byte> lane, OwedItem item)
     {
+        HeldCalls.RemoveLetter(tables, lane, item);
+
         // The name of a call that is ending may belong to a later call by now.
         if (item is { Name.Length: > 0, Ending: Ending.None })
         {
@@ -213,6 +216,7 @@ internal sealed class Lanes(EntityTables tables)
         {
             { Running: not null } => (LaneState.Running, tables.Clock),
             { Ending: not Ending.None } => (LaneState.Ending, tables.Clock),
+            { HeldAs.IsEmpty: false } => (LaneState.Waiting, EntityRequests.MaxTime),
             _ => (state, rank),
         };
         tables.Put(key, lane);

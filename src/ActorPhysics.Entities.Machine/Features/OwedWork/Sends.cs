@@ -48,7 +48,7 @@ internal static class Sends
     }
 
     public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
-        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), ids.HeadStartMs);
+        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs));
 
     public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs) => new()
     {

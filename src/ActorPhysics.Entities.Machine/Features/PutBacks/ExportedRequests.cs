@@ -26,7 +26,9 @@ internal static class ExportedRequests
         IEnumerable<OwedItem> awaited = OwedListing.ReadPendingOf(tables, entity).Where(item => IsAwaited(tables, entity, item));
         foreach (OwedItem item in awaited.OrderBy(item => item.Number))
         {
-            if (item is not ({ Call.AnswerToken: not 0, Gather: 0 } or { Call.Message: { Answer: not null } or { Parts.Count: > 0 } }))
+            // An export cannot say that a key is in doubt.
+            if (item is not ({ Call.AnswerToken: not 0, Gather: 0 } or { Call.Message: { Answer: not null } or { Parts.Count: > 0 } })
+                || HeadStart.DoubtOf(item.HeadStartMs) != KeyDoubt.None)
             {
                 hasAll = false;
                 continue;

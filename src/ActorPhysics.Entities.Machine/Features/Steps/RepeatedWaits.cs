@@ -33,7 +33,7 @@ internal static class RepeatedWaits
     /// <summary>A repeated message whose head start is greater was first sent before the delay fell due. Null if none can overtake it.</summary>
     public static ulong? HeadStartOfDelay(EntityTables tables, ReadOnlySpan<byte> entity, LogTime now) =>
         TimerRows.Find(tables, entity, StepsFeature.DelayTimer) is { } delay && !HadFired(tables, entity, delay)
-            ? HeadStart.Of(tables, delay, now)
+            ? HeadStart.LengthOf(HeadStart.Of(tables, delay, now))
             : null;
 
     /// <summary>Whether a step's delay that has fired must wait. It decides no state.</summary>
@@ -54,7 +54,7 @@ internal static class RepeatedWaits
         OwedItem[] requests = [.. OwedListing.ReadPendingOf(tables, ByteString.CopyFrom(entity)).Take(MaxExamined).Where(IsRepeated)];
 
         // A backlog of repeated requests may take longer than a short delay, so the first attempt is awaited.
-        if (Array.Exists(requests, request => isPaused(request.Queue) || (isInterrupted && request.Attempts == 0)))
+        if (Array.Exists(requests, request => isPaused(request.Queue) || !request.HeldAs.IsEmpty || (isInterrupted && request.Attempts == 0)))
         {
             return true;
         }

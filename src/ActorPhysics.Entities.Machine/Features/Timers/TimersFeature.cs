@@ -75,7 +75,9 @@ internal sealed class TimersFeature : Feature
                     : ids.Next(EffectIds.LabelOfTimer(timer.Name), timer.Cause);
                 timer.KeepsCause = false;
                 timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
-                timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, write.Context.Time);
+                ulong headStart = HeadStart.Combine(ids.HeadStartMs, timer.HeadStartMs);
+                HeadStart.ExpectMarks(write.Tables, headStart, write.Context.MachineVersion);
+                timer.HeadStartMs = HeadStart.After(headStart, timer, write.Context.Time);
             }
 
             ArrivingTimers.Drop(write, timer.Name);

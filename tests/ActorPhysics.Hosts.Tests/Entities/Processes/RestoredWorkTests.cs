@@ -114,20 +114,29 @@ public sealed class RestoredWorkTests : IDisposable
         Assert.Equal("Paid", (await claims.GetAsync("a"))!.Step);
     }
 
-    [Fact]
-    public async Task A_process_of_the_earlier_release_is_named_if_its_key_depends_on_which_wait_ends()
+    [Theory]
+    [BothHosts]
+    public async Task A_process_of_the_earlier_release_is_held_if_its_key_depends_on_which_wait_ends(Host host)
     {
-        await using (HostCluster former = await StartAsync<Levy>(Host.Standalone, isEarlier: true))
+        await using (HostCluster former = await StartAsync<Levy>(host, isEarlier: true))
         {
             await former.SucceedsAsync("outbox", "pause", "--timers");
             await former.EntitiesOf(1).Get<Claim>("a").AskAsync(new StartLater());
             await former.SucceedsAsync("backup", Backup);
         }
 
-        await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone, restore: await UnpackAsync());
+        await using HostCluster cluster = await StartAsync<Levy>(host, restore: await UnpackAsync());
         await cluster.SucceedsAsync("outbox", "resume", "--all");
+        await UntilListedAsync(cluster, "claim", "may have had another idempotency key");
+        Assert.Contains("dead letter", (await cluster.RunAsync("health")).Output);
+        Assert.Contains("1 stay dead", (await cluster.RunAsync("outbox", "requeue", "--all")).Output);
+        Assert.Contains("cards", await cluster.SucceedsAsync("outbox", "--dead"));
+        Assert.Empty(_charges);
+
+        await cluster.SucceedsAsync("outbox", "requeue", "--reason", "Held:", "--force");
         await cluster.EntitiesOf(1).States<BillState>().WaitForEndAsync("a").WaitAsync(CommandLine.Patience);
 
+        Assert.Single(_charges.Distinct());
         Assert.Contains(cluster.Transcript, line => line.Contains("claim/a repeats work", StringComparison.Ordinal));
     }
 

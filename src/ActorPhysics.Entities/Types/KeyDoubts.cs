@@ -1,0 +1,79 @@
+using ActorPhysics.Entities.Jobs;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>Marks repeated work that may have had other ids, so that <see cref="HeldCalls"/> holds the calls that follow from it.</summary>
+internal static partial class KeyDoubts
+{
+    /// <param name="outcome">Of a timer or a message.</param>
+    /// <exception cref="EntityException">The shard cannot hold calls yet, so the timer or message must wait.</exception>
+    public static void Check(Outcome outcome, WorkSource source, ByteString entity, ILogger? logger)
+    {
+        if (source.RepeatsLegacy)
+        {
+            RemoveSubjects(outcome);
+        }
+
+        if (source.MayRepeat)
+        {
+            MarkKeysByOrder(outcome);
+        }
+
+        bool raisesDoubt = RepeatedWork.HasDoubt(outcome);
+        bool passesDoubtOn = source.IsInDoubt && outcome.Sends.Count + outcome.Timers.Count > 0;
+        if ((raisesDoubt || passesDoubtOn) && source.MachineVersion < EntityRequests.LongCallsVersion)
+        {
+            throw new EntityException(
+                EntityFailure.SetAside, "It repeats work whose idempotency keys are in doubt, and waits until all replicas are upgraded.");
+        }
+
+        if (raisesDoubt && logger is not null)
+        {
+            MayDiffer(logger, entity.ToStringUtf8());
+        }
+    }
+
+    public static IEnumerable<Send> SendsOf(Outcome outcome) => outcome.Sends.SelectMany(static send => send.Questions.Append(send));
+
+    /// <param name="lengthMs">For how long the former cluster may have gone on, if that exceeds the head start of the cause.</param>
+    public static void Mark(Send send, KeyDoubt doubt, ulong lengthMs = 0) =>
+        send.HeadStartMs = HeadStart.Combine(send.HeadStartMs, HeadStart.InDoubt(doubt, lengthMs));
+
+    /// <summary>A subject was part of the key only if the former cluster did the work after its own upgrade.</summary>
+    private static void RemoveSubjects(Outcome outcome)
+    {
+        foreach (Send send in SendsOf(outcome).Where(static send => send.Subject != ""))
+        {
+            send.Subject = "";
+            Mark(send, KeyDoubt.Release);
+        }
+    }
+
+    /// <summary>Equal requests may swap their keys without harm.</summary>
+    private static void MarkKeysByOrder(Outcome outcome)
+    {
+        IEnumerable<Send> ambiguous = SendsOf(outcome).Where(IsRequestWithoutSubject)
+            .GroupBy(static send => (send.Cause, Sends.LabelOf(send)))
+            .Where(static alike => alike.DistinctBy(static send => send.Message.Json).Skip(1).Any())
+            .SelectMany(static alike => alike);
+        foreach (Send send in ambiguous)
+        {
+            Mark(send, KeyDoubt.Order);
+        }
+    }
+
+    private static bool IsRequestWithoutSubject(Send send) =>
+        send is { HasCancel: false, Subject: "" } && !StepSignal.IsName(send.Message.Name) && !JobMessages.IsPassedOver(send.Message);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Entity} repeats work that may have had other idempotency keys. Its messages are delivered, and any calls that follow from it "
+            + "are held as dead letters")]
+    private static partial void MayDiffer(ILogger logger, string entity);
+}
