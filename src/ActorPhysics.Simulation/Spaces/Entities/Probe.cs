@@ -160,9 +160,18 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
             case 3:
                 Cancel(run, name);
                 break;
+            case 4 when run.Cause is ProbeCall:
+                // Each entity gets a run, so that some of those cross shards.
+                foreach (string each in history.Ids.SelectMany(id => Enumerable.Repeat(id, Random.Between(2, 3))))
+                {
+                    SendToPeer(each, new ProbeMessage(run.Number, run.Receivers.Count));
+                    run.Receivers.Add(each);
+                }
+
+                break;
             case 4 or 5:
                 string receiver = Random.Pick(history.Ids);
-                for (int index = 0, count = Random.Between(1, run.Cause is ProbeCall ? 4 : 2); index < count; index++)
+                for (int index = 0, count = Random.Between(1, 2); index < count; index++)
                 {
                     SendToPeer(receiver, new ProbeMessage(run.Number, index));
                     run.Receivers.Add(receiver);
