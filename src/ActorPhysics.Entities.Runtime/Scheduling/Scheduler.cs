@@ -156,6 +156,8 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         ReportedRuns.NoteIn(result, attempt);
         if (settlement.Kind == SettlementKind.Retry)
         {
+            settlement.IsUnattempted = attempt is { Row.Run: not null, IsOwn: true } && !settlement.DoubtsRun;
+
             // The shard keeps the last reason, so the log needs each only once. That of an erased entity must not reach it.
             bool isNews = settlement.Reason != attempt.Item.LastFailure && attempt.Item.AfterErasure == 0;
             settlement.Reason = isNews ? settlement.Reason : "";

@@ -1,7 +1,10 @@
+using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -64,6 +67,62 @@ public sealed class LaneRunTests
         shard.End(Assert.Single(shard.Plan()), result);
 
         Assert.Equal(!isInDoubt, Assert.Single(shard.Plan()).IsFirst);
+    }
+
+    [Theory]
+    [InlineData(false, TwoDaysMs)]
+    [InlineData(true, 0UL)]
+    public void A_pause_ends_a_run_unless_that_is_in_doubt(bool isInDoubt, ulong sentAfterMs)
+    {
+        TestShard shard = NewShard();
+        Post(shard, "a/1", count: 3);
+        AttemptResult result = AttemptResult.Done();
+        result.Settlement.DoubtsRun = isInDoubt;
+        shard.End(Assert.Single(shard.Plan()), result);
+
+        shard.Commit("a/1", new Outcome { Steering = Steering.Pause });
+        Assert.Empty(shard.Plan());
+        shard.Wait(TwoDaysMs);
+        shard.Commit("a/1", new Outcome { Steering = Steering.Resume });
+
+        Assert.Equal([TestShard.Start, TestShard.Start + sentAfterMs], DeliverSingly(shard).Select(each => each.Item.SentAt));
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 1)]
+    public void A_commit_settles_for_a_sender_that_is_being_copied_and_not_for_a_frozen_one(bool isFrozen, int stillOwed)
+    {
+        string[] ids = [.. Enumerable.Range(1, 20).Select(number => $"a/{number}")];
+        ILookup<bool, string> moves = ids.ToLookup(id => TestHandoff.Upper.Contains(ShardingKind.Hash, ByteString.CopyFromUtf8(id).Span));
+        var split = new TestHandoff(TestHandoff.NewShard(1, KeyRange.All), TestHandoff.NewShard(2, range: null), 1);
+        split.Giver.Commit(moves[true].First(), TestShard.Sending(TestShard.Message(moves[false].First())));
+        Attempt message = Assert.Single(split.Giver.Plan());
+        while (!split.Offer())
+        {
+            split.Giver.Wait(1);
+        }
+
+        while (!split.CopyPage())
+        {
+            split.Taker.Wait(1);
+        }
+
+        var outcome = new Outcome { Settles = new LaneItem { Lane = message.Lane, Number = message.Item.Number } };
+        Action handle = () => Assert.Equal(Verdict.Done, split.Giver.Handle(message, outcome));
+        Action freeze = () => Assert.Equal(HandoffRefusal.None, split.Freeze());
+        (isFrozen ? freeze + handle : handle + freeze)();
+        while (!split.CopyPage())
+        {
+            split.Taker.Wait(1);
+        }
+
+        Assert.Equal(HandoffRefusal.None, split.CarryParcel());
+        split.Release();
+
+        Assert.Equal(0, split.Giver.Queue(OwedQueues.Messages).Pending);
+        Assert.Equal(stillOwed, split.Taker.Queue(OwedQueues.Messages).Pending);
+        Assert.Equal(stillOwed, split.Taker.Plan().Count);
     }
 
     [Fact]

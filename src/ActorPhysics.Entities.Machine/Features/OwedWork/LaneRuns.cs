@@ -8,7 +8,7 @@ namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
 /// Marks the messages of a lane that may travel with its head, so that a later leader knows since when they can have taken effect.
-/// Invariant: nobody has attempted a message behind the lane's run. See docs/design/delivery.md.
+/// Invariant: no message behind the lane's run can have taken effect. See docs/design/delivery.md.
 /// </summary>
 internal static class LaneRuns
 {

@@ -84,6 +84,8 @@ internal static class SettleCommand
                 item.LastFailure = end.Reason;
             }
 
+            // A long wait then leaves only the head in doubt.
+            lane.Run = end.IsUnattempted ? null : lane.Run;
             tables.Lanes.Retry(key, lane, end.RetryAt);
             return;
         }
