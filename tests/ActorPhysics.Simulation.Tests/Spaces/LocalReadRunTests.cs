@@ -23,7 +23,8 @@ public sealed class LocalReadRunTests
         int served = 0;
         for (ulong seed = 1; seed <= 4; seed++)
         {
-            SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new ProbeWorkload(run, random));
+            // A simulated restore can leave a replica out of service, and a group that needs all its members then never commits.
+            SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new ProbeWorkload(run, random) { MayRestore = quorums != "all commit" });
             plan = quorums switch
             {
                 "all commit" => plan with { Quorums = new FlexibleShape(ElectionSize: 2, CommitSize: 3) },
