@@ -121,7 +121,7 @@ public sealed class ReadTripTests
     public void A_read_waits_for_a_prepared_transaction() => Play((world, jar) =>
     {
         string other = world.NewId(Name, shard: 2);
-        world.Begin(() => world.ClientOf(2).TransactAsync(AddToBothAsync), node: 2);
+        _ = world.Begin(() => world.ClientOf(2).TransactAsync(AddToBothAsync), node: 2);
         world.Stage.Until(() => world.Stage.Run.LeaderOf(world.GroupOf(1))!.Actor!.Transactions is { HasLocks: true });
         Task<JarState?> state = world.Begin(() => world.Client.States<JarState>().GetAsync(_id));
 
