@@ -1,175 +1,178 @@
 - { name: Overview, href: ../README.md }
 - { name: All pages, href: index.md }
-- name: Begin
-- { name: Getting started, href: start.md }
-- { name: Choices, href: choices.md }
-- { name: Coming from another system, href: coming-from.md }
-- { name: Concepts, href: concepts.md }
-- name: Build
-- { name: Entities, href: entities.md }
-- { name: Model your service, href: entities-modelling.md }
-- { name: Async code and time limits, href: entities-handlers.md }
-- { name: Where reads run, href: entities-reads.md }
-- { name: Maps and lists, href: entities-collections.md }
-- { name: Calls to other systems, href: entities-calls.md }
-- { name: Long and costly calls, href: entities-long-calls.md }
-- { name: Show the progress of a call, href: entities-progress.md }
-- { name: "Ask other entities", href: entities-asking.md }
-- { name: Processes, href: entities-processes.md }
-- { name: Many calls and children, href: entities-children.md }
-- { name: Bulk jobs and schedules, href: entities-jobs.md }
-- { name: "Queries and unique values", href: entities-queries.md }
-- { name: "Events and reports", href: entities-events.md }
-- { name: "Erase a person's data", href: entities-erasure.md }
-- { name: "Tenants, filters and traces", href: entities-context.md }
-- { name: "Call a web service", href: entities-web-services.md }
-- { name: "Limiting each tenant's calls", href: entities-call-limits.md }
-- { name: "A separate front end", href: entities-front-end.md }
-- { name: "The certificate of a call", href: entities-certificates.md }
-- { name: Change an entity's code, href: entities-changes.md }
-- { name: Mistakes at compile time, href: entities-analyzer.md }
-- { name: Entities behind HTTP, href: entities-http.md }
-- { name: When a service is overloaded, href: overload.md }
-- { name: Test a service, href: entities-testing.md }
-- { name: Simulate entities, href: entities-simulation.md }
-- { name: Write a machine, href: writing-a-machine.md }
-- { name: Evolve a machine, href: evolving-a-machine.md }
-- { name: Test a machine, href: testing-your-state-machine.md }
-- { name: Read and write levels, href: levels.md }
-- { name: Byzantine groups, href: byzantine.md }
-- { name: Causal spaces, href: causal-spaces.md }
-- { name: Transactions, href: transactions.md }
-- { name: Streams, href: streams.md }
-- { name: State larger than memory, href: disk-storage.md }
-- { name: Replicated types, href: crdts.md }
-- { name: Escrow, href: escrow.md }
-- { name: Primary-backup, href: primary-backup.md }
-- { name: Effects, href: operations/effects.md }
-- name: Run
-- { name: In ASP.NET Core, href: hosting.md }
-- { name: With Aspire, href: aspire.md }
-- { name: In Akka.NET, href: akka.md }
-- { name: The Akka cluster, href: akka-cluster.md }
-- { name: Storage on Akka.NET, href: akka-storage.md }
-- { name: Call from Akka.NET, href: akka-client.md }
-- { name: Persistent actors, href: akka-persistence.md }
-- { name: Leases for Akka.NET, href: akka-lease.md }
-- { name: Running entities, href: operations/entities.md }
-- { name: Standalone, href: standalone.md }
-- { name: On Kubernetes, href: operations/kubernetes.md }
-- name: Operate
-  href: operations/README.md
+- name: Guide
   items:
+    - { name: Getting started, href: guide/start.md }
+    - { name: Coming from another system, href: guide/coming-from.md }
+    - { name: Choices, href: guide/choices.md }
+    - { name: Entities, href: guide/entities.md }
+    - { name: Model your service, href: guide/entities-modelling.md }
+    - { name: Entities behind HTTP, href: guide/entities-http.md }
+    - { name: When a service is overloaded, href: guide/overload.md }
+    - { name: "A separate front end", href: guide/entities-front-end.md }
+    - { name: "The certificate of a call", href: guide/entities-certificates.md }
+    - { name: Async code and time limits, href: guide/entities-handlers.md }
+    - { name: Where reads run, href: guide/entities-reads.md }
+    - { name: "Ask other entities", href: guide/entities-asking.md }
+    - { name: "Tenants, filters and traces", href: guide/entities-context.md }
+    - { name: Calls to other systems, href: guide/entities-calls.md }
+    - { name: "Call a web service", href: guide/entities-web-services.md }
+    - { name: Long and costly calls, href: guide/entities-long-calls.md }
+    - { name: Show the progress of a call, href: guide/entities-progress.md }
+    - { name: "Limiting each tenant's calls", href: guide/entities-call-limits.md }
+    - { name: Processes, href: guide/entities-processes.md }
+    - { name: Many calls and children, href: guide/entities-children.md }
+    - { name: Bulk jobs and schedules, href: guide/entities-jobs.md }
+    - { name: Maps and lists, href: guide/entities-collections.md }
+    - { name: "Queries and unique values", href: guide/entities-queries.md }
+    - { name: "Events and reports", href: guide/entities-events.md }
+    - { name: "Erase a person's data", href: guide/entities-erasure.md }
+    - { name: Mistakes at compile time, href: guide/entities-analyzer.md }
+    - { name: Test a service, href: guide/entities-testing.md }
+    - { name: Simulate entities, href: guide/entities-simulation.md }
+    - { name: Change an entity's code, href: guide/entities-changes.md }
+- name: Operations
+  items:
+    - href: operations/README.md
+    - { name: Running entities, href: operations/entities.md }
+    - { name: On Kubernetes, href: operations/kubernetes.md }
+    - { name: Secure, href: operations/security.md }
+    - href: operations/clocks.md
     - href: operations/monitoring.md
     - href: operations/dashboard.md
     - href: operations/processes.md
-    - href: operations/crashes.md
     - href: operations/diagnosis.md
-    - href: operations/clocks.md
     - href: operations/partial-failures.md
+    - { name: Effects, href: operations/effects.md }
+    - href: operations/consumers.md
+    - href: operations/crashes.md
+    - href: operations/upgrades.md
+    - href: operations/upgrading.md
+    - href: operations/upgrading-older.md
+    - href: operations/nodes.md
+    - href: operations/spaces.md
+    - href: operations/membership.md
+    - href: operations/capacity.md
+    - { name: Tune, href: operations/tuning.md }
     - href: operations/continuous-backup.md
     - href: operations/backup.md
-    - href: operations/verify.md
     - href: operations/archive-stores.md
-    - href: operations/archive-upkeep.md
     - href: operations/backup-encryption.md
+    - href: operations/archive-upkeep.md
     - href: operations/repair.md
-    - href: operations/damaged-log.md
-    - href: operations/scrub.md
-    - href: operations/consumers.md
-    - href: operations/upgrades.md
-    - href: upgrading.md
-    - href: upgrading-older.md
-    - href: operations/capacity.md
-    - href: operations/nodes.md
-    - href: operations/membership.md
-    - href: operations/spaces.md
-    - href: operations/halted-replicas.md
     - href: operations/recovery.md
-- { name: Secure, href: operations/security.md }
-- { name: Tune, href: operations/tuning.md }
-- name: Look up
-- { name: API by task, href: api.md }
-- { name: Command line, href: command-line.md }
-- { name: Options, href: options.md }
-- { name: Settings, href: operations/settings.md }
-- { name: Serialization, href: serialization.md }
-- { name: Limits, href: limits.md }
-- { name: Stored formats, href: formats.md }
-- { name: Measurements, href: performance/README.md }
-- { name: Measurements under trouble, href: performance/trouble.md }
-- { name: Glossary, href: GLOSSARY.md }
-- name: Look inside
-- { name: Contributing, href: ../CONTRIBUTING.md }
-- { name: Architecture, href: architecture.md }
-- { name: Pitfalls, href: pitfalls.md }
-- { name: Coverage, href: COVERAGE.md }
-- { name: Mutants, href: MUTANTS.md }
-- { name: Continuous integration, href: ci.md }
-- name: Design notes
+    - href: operations/damaged-log.md
+    - href: operations/halted-replicas.md
+    - href: operations/verify.md
+    - href: operations/scrub.md
+    - { name: Settings, href: operations/settings.md }
+- name: Hosts
   items:
+    - { name: In ASP.NET Core, href: hosts/hosting.md }
+    - { name: With Aspire, href: hosts/aspire.md }
+    - { name: Storage on Akka.NET, href: hosts/akka-storage.md }
+    - { name: In Akka.NET, href: hosts/akka.md }
+    - { name: The Akka cluster, href: hosts/akka-cluster.md }
+    - { name: Call from Akka.NET, href: hosts/akka-client.md }
+    - { name: Persistent actors, href: hosts/akka-persistence.md }
+    - { name: Leases for Akka.NET, href: hosts/akka-lease.md }
+    - { name: Standalone, href: hosts/standalone.md }
+- name: Engine
+  items:
+    - { name: Concepts, href: engine/concepts.md }
+    - { name: Write a machine, href: engine/writing-a-machine.md }
+    - { name: Evolve a machine, href: engine/evolving-a-machine.md }
+    - { name: Test a machine, href: engine/testing-your-state-machine.md }
+    - { name: Transactions, href: engine/transactions.md }
+    - { name: Read and write levels, href: engine/levels.md }
+    - { name: Streams, href: engine/streams.md }
+    - { name: State larger than memory, href: engine/disk-storage.md }
+    - { name: Causal spaces, href: engine/causal-spaces.md }
+    - { name: Replicated types, href: engine/crdts.md }
+    - { name: Escrow, href: engine/escrow.md }
+    - { name: Primary-backup, href: engine/primary-backup.md }
+    - { name: Byzantine groups, href: engine/byzantine.md }
+- name: Reference
+  items:
+    - { name: API by task, href: reference/api.md }
+    - { name: Command line, href: reference/command-line.md }
+    - { name: Options, href: reference/options.md }
+    - { name: Serialization, href: reference/serialization.md }
+    - { name: Limits, href: reference/limits.md }
+    - { name: Stored formats, href: formats.md }
+    - { name: Measurements, href: performance/README.md }
+    - { name: Measurements under trouble, href: performance/trouble.md }
+    - { name: Glossary, href: reference/GLOSSARY.md }
+- name: Design
+  items:
+    - { name: Architecture, href: design/architecture.md }
+    - { name: Pitfalls, href: design/pitfalls.md }
+    - { name: Coverage, href: design/COVERAGE.md }
+    - { name: Mutants, href: design/MUTANTS.md }
+    - { name: Continuous integration, href: design/ci.md }
+    - href: design/line-protocol.md
+    - href: design/membership.md
+    - href: design/identity.md
+    - href: design/recovery.md
+    - href: design/quiescence.md
+    - href: design/levels.md
+    - href: design/time.md
+    - href: design/primary-backup.md
+    - href: design/byzantine.md
+    - href: design/causal.md
+    - href: design/escrow.md
+    - href: design/space.md
+    - href: design/space-runtime.md
+    - href: design/copying.md
+    - href: design/transactions.md
+    - href: design/hot-keys.md
+    - href: design/snapshot-reads.md
+    - href: design/entities.md
+    - href: design/entity-transactions.md
+    - href: design/handlers.md
+    - href: design/call-path.md
+    - href: design/local-reads.md
+    - href: design/http-keys.md
+    - href: design/tenants.md
+    - href: design/stored-form.md
+    - href: design/queries.md
+    - href: design/events.md
+    - href: design/erasure.md
+    - href: design/repair.md
+    - href: design/scheduler.md
+    - href: design/delivery.md
+    - href: design/outbox.md
+    - href: design/attempts.md
+    - href: design/call-limits.md
+    - href: design/progress.md
+    - href: design/processes.md
+    - href: design/children.md
+    - href: design/bad-commands.md
+    - href: design/deployments.md
+    - href: design/state-checks.md
+    - href: design/streams.md
+    - href: design/journal.md
+    - href: design/log-cache.md
+    - href: design/disk-storage.md
+    - href: design/postgresql.md
+    - href: design/backup.md
+    - href: design/archive.md
+    - href: design/loops-and-transport.md
+    - href: design/group-loops.md
+    - href: design/thread-pool.md
+    - href: design/wire-and-client.md
+    - href: design/speed.md
+    - href: design/overload.md
+    - href: design/fitness.md
+    - href: design/crashes.md
+    - href: design/broken-links.md
+    - href: design/damaged-log.md
     - href: design/akka-cluster.md
     - href: design/akka-connections.md
     - href: design/akka-fencing.md
     - href: design/akka-io.md
-    - href: design/archive.md
-    - href: design/attempts.md
-    - href: design/backup.md
-    - href: design/bad-commands.md
-    - href: design/broken-links.md
-    - href: design/byzantine.md
-    - href: design/call-limits.md
-    - href: design/call-path.md
-    - href: design/causal.md
-    - href: design/checking.md
-    - href: design/copying.md
-    - href: design/crashes.md
-    - href: design/deployments.md
-    - href: design/disk-storage.md
-    - href: design/entities.md
-    - href: design/entity-transactions.md
-    - href: design/escrow.md
-    - href: design/erasure.md
-    - href: design/events.md
-    - href: design/repair.md
-    - href: design/damaged-log.md
-    - href: design/exploration.md
-    - href: design/handlers.md
-    - href: design/group-loops.md
-    - href: design/hot-keys.md
-    - href: design/identity.md
-    - href: design/journal.md
-    - href: design/local-reads.md
-    - href: design/log-cache.md
-    - href: design/levels.md
-    - href: design/line-protocol.md
-    - href: design/loops-and-transport.md
-    - href: design/membership.md
-    - href: design/outbox.md
-    - href: design/processes.md
-    - href: design/children.md
-    - href: design/progress.md
-    - href: design/scheduler.md
-    - href: design/delivery.md
-    - href: design/http-keys.md
-    - href: design/overload.md
-    - href: design/fitness.md
     - href: design/persistence-plugins.md
-    - href: design/postgresql.md
-    - href: design/primary-backup.md
-    - href: design/queries.md
-    - href: design/quiescence.md
-    - href: design/recovery.md
     - href: design/simulation.md
-    - href: design/snapshot-reads.md
-    - href: design/space.md
-    - href: design/space-runtime.md
-    - href: design/speed.md
-    - href: design/state-checks.md
-    - href: design/stored-form.md
-    - href: design/streams.md
-    - href: design/tenants.md
-    - href: design/thread-pool.md
-    - href: design/time.md
-    - href: design/transactions.md
-    - href: design/wire-and-client.md
+    - href: design/exploration.md
+    - href: design/checking.md
+- { name: Contributing, href: ../CONTRIBUTING.md }

@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace ActorPhysics.Akka.Testing;
 
-/// <summary>Runs an application's node inside a test, such as one with <c>WebApplicationFactory</c>. See docs/entities-testing.md.</summary>
+/// <summary>Runs an application's node inside a test, such as one with <c>WebApplicationFactory</c>. See docs/guide/entities-testing.md.</summary>
 public static class InMemoryExtensions
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);

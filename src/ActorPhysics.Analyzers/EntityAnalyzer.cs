@@ -6,7 +6,7 @@ using Microsoft.CodeAnalysis.Operations;
 
 namespace ActorPhysics.Analyzers;
 
-/// <summary>Checks entities, their callers and transactions against the rules of docs/entities-analyzer.md.</summary>
+/// <summary>Checks entities, their callers and transactions against the rules of docs/guide/entities-analyzer.md.</summary>
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 public sealed class EntityAnalyzer : DiagnosticAnalyzer
 {

@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.Diagnostics;
 
 namespace ActorPhysics.Analyzers;
 
-/// <summary>Checks state machines against the rules of docs/writing-a-machine.md.</summary>
+/// <summary>Checks state machines against the rules of docs/engine/writing-a-machine.md.</summary>
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 public sealed class MachineAnalyzer : DiagnosticAnalyzer
 {

@@ -5,7 +5,7 @@ namespace ActorPhysics.Analyzers;
 /// <summary>The diagnostics of state machines. All are suggestions, so that an upgrade of the package breaks no build.</summary>
 internal static class Rules
 {
-    private const string Page = "docs/writing-a-machine.md#rules";
+    private const string Page = "docs/engine/writing-a-machine.md#rules";
 
     public static readonly DiagnosticDescriptor Clock = Rule(
         "AP0001", "A state machine reads a clock",

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Registers a service with entities in one call. See docs/hosting.md.</summary>
+/// <summary>Registers a service with entities in one call. See docs/hosts/hosting.md.</summary>
 public static class ActorPhysicsBuilderExtensions
 {
     // On SIGTERM the host stops Akka.NET after the web server. One thread for remoting saves wake-ups.

@@ -54,7 +54,7 @@ internal static class OptionBinder
             {
                 yield return Spelling.Nearest(setting.Key, known.Keys) is { } meant
                     ? $"{setting.Path} is not an option. Did you mean {section.Path}:{meant}?"
-                    : $"{setting.Path} is not an option: see docs/options.md.";
+                    : $"{setting.Path} is not an option: see docs/reference/options.md.";
             }
             else if (option.PropertyType == typeof(IList<string>) && !string.IsNullOrEmpty(setting.Value))
             {

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Aspire.Hosting;
 
-/// <summary>Runs a service as a local cluster. See docs/aspire.md.</summary>
+/// <summary>Runs a service as a local cluster. See docs/hosts/aspire.md.</summary>
 public static class ActorPhysicsClusterExtensions
 {
     private const int DefaultFirstPort = 7301;

@@ -2,7 +2,7 @@ namespace ActorPhysics.Wire.Machines;
 
 /// <summary>
 /// Declares that a member was renamed. It is read under either name, and still written under the former one, so that replicas and clients with the old
-/// code read it. See docs/evolving-a-machine.md.
+/// code read it. See docs/engine/evolving-a-machine.md.
 /// </summary>
 /// <param name="name">The name that was stored, in any case.</param>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Field | AttributeTargets.Parameter, AllowMultiple = true)]

@@ -2,7 +2,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// Marks a method <c>static void Name(JsonObject json)</c> that changes what an earlier build stored of its type. The type may be a state, a message
-/// or an object inside them. Each stored object passes the steps that are newer than it, in order. See docs/entities-changes.md.
+/// or an object inside them. Each stored object passes the steps that are newer than it, in order. See docs/guide/entities-changes.md.
 /// </summary>
 /// <param name="number">1 for a type's first step, 2 for the next one, and so on. It is stored, so it never changes.</param>
 [AttributeUsage(AttributeTargets.Method, Inherited = false)]

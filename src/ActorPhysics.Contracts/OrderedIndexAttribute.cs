@@ -2,7 +2,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// Lets <c>Where</c> find, order and count states by up to four members: those that a query compares for equality
-/// come first, and then the one for its range and order. See docs/entities-queries.md.
+/// come first, and then the one for its range and order. See docs/guide/entities-queries.md.
 /// </summary>
 /// <param name="members">Their names, as in <c>nameof(Customer), nameof(PlacedAt)</c>.</param>
 [AttributeUsage(AttributeTargets.Class, AllowMultiple = true)]

@@ -4,7 +4,7 @@ namespace ActorPhysics.Core;
 
 /// <summary>
 /// The names under which a broken invariant is reported. They are the same in exceptions, in the simulator's findings and in
-/// docs/GLOSSARY.md, so that one search finds the rule, its check and its tests.
+/// docs/reference/GLOSSARY.md, so that one search finds the rule, its check and its tests.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class InvariantNames

@@ -9,7 +9,7 @@ namespace ActorPhysics.Core;
 public sealed class InvariantViolationException(string invariant, string detail)
     : Exception($"Invariant {invariant} is broken: {detail}")
 {
-    /// <summary>The invariant's name as in docs/GLOSSARY.md, for instance <c>BoundaryLattice</c>.</summary>
+    /// <summary>The invariant's name as in docs/reference/GLOSSARY.md, for instance <c>BoundaryLattice</c>.</summary>
     public string Invariant { get; } = invariant;
 }
 

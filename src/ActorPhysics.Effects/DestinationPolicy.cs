@@ -11,7 +11,7 @@ public sealed record DestinationPolicy
 
     /// <summary>
     /// How many calls of entities may run at once for one tenant or other key, in the whole cluster; from 1 to 10,000. The others wait their turn.
-    /// See docs/entities-call-limits.md.
+    /// See docs/guide/entities-call-limits.md.
     /// </summary>
     public int? MaxRunningPerKey { get; init; }
 
@@ -40,7 +40,7 @@ public sealed record DestinationPolicy
 
     /// <summary>
     /// Whether the start of each attempt at an entity's call is logged, so that a new leader does not repeat it. By default it is if
-    /// <see cref="Timeout"/> is above 30 s. With a <see cref="MaxAttempts"/> of 1 it always is. See docs/entities-long-calls.md.
+    /// <see cref="Timeout"/> is above 30 s. With a <see cref="MaxAttempts"/> of 1 it always is. See docs/guide/entities-long-calls.md.
     /// </summary>
     public bool? LogsAttempts { get; init; }
 

@@ -2,7 +2,7 @@ using ActorPhysics.Http.Overload;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Chooses the endpoints that shed load. By default those do that call the cluster through a client. See docs/overload.md.</summary>
+/// <summary>Chooses the endpoints that shed load. By default those do that call the cluster through a client. See docs/guide/overload.md.</summary>
 public static class AdmissionExtensions
 {
     /// <summary>Judges these endpoints by the whole time of their requests. An endpoint that asks an actor needs this to shed load.</summary>

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Options;
 
 namespace Microsoft.AspNetCore.Http;
 
-/// <summary>Entities behind HTTP. See docs/entities-http.md.</summary>
+/// <summary>Entities behind HTTP. See docs/guide/entities-http.md.</summary>
 public static partial class EntityHttpExtensions
 {
     /// <summary>Calls the entity under the request's <c>Idempotency-Key</c>, if it has one. Each signed-in caller has keys of their own.</summary>

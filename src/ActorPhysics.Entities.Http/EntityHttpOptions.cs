@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http;
 
-/// <summary>How entities are called from HTTP requests. Set it with <c>services.Configure</c>. See docs/entities-http.md.</summary>
+/// <summary>How entities are called from HTTP requests. Set it with <c>services.Configure</c>. See docs/guide/entities-http.md.</summary>
 public sealed class EntityHttpOptions
 {
     /// <summary>
@@ -27,7 +27,7 @@ public sealed class EntityHttpOptions
 
     /// <summary>
     /// How long a request to an overloaded route may wait for its turn before it gets a 503. Half a second by default.
-    /// <see cref="Timeout.InfiniteTimeSpan"/> lets every request run at once. See docs/overload.md.
+    /// <see cref="Timeout.InfiniteTimeSpan"/> lets every request run at once. See docs/guide/overload.md.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">It is below 10 milliseconds, or above a minute.</exception>
     public TimeSpan WaitBudget

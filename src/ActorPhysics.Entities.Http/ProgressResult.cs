@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http;
 
-/// <summary>The progress of an entity's calls as server-sent events. See docs/entities-progress.md.</summary>
+/// <summary>The progress of an entity's calls as server-sent events. See docs/guide/entities-progress.md.</summary>
 internal sealed class ProgressResult(ProgressReader reader) : IResult
 {
     public async Task ExecuteAsync(HttpContext httpContext)

@@ -8,7 +8,7 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>One attempt at an entity's call, as the destination's function sees it. Thread-safe. See docs/entities-long-calls.md.</summary>
+/// <summary>One attempt at an entity's call, as the destination's function sees it. Thread-safe. See docs/guide/entities-long-calls.md.</summary>
 public sealed class CallAttempt
 {
     private const int MaxCheckpointBytes = 16 * 1024;
@@ -70,7 +70,7 @@ public sealed class CallAttempt
 
     /// <summary>
     /// Shows a piece of up to 64 KiB of JSON to those who follow the entity's progress. It never waits, and stores nothing. A piece that comes after
-    /// the function's end is dropped. See docs/entities-progress.md.
+    /// the function's end is dropped. See docs/guide/entities-progress.md.
     /// </summary>
     /// <exception cref="EntityException">The piece is too large, or cannot be JSON.</exception>
     public void Report<T>(T piece)

@@ -1,6 +1,6 @@
 namespace ActorPhysics.Entities;
 
-/// <summary>How an entity's call to another system is made. See docs/entities-calls.md.</summary>
+/// <summary>How an entity's call to another system is made. See docs/guide/entities-calls.md.</summary>
 public sealed record CallOptions
 {
     /// <summary>Lets the entity cancel the call, and comes back in its answer. A pending call of that name is cancelled.</summary>

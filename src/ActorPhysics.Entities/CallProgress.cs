@@ -1,6 +1,6 @@
 namespace ActorPhysics.Entities;
 
-/// <summary>News of one of an entity's calls. See docs/entities-progress.md.</summary>
+/// <summary>News of one of an entity's calls. See docs/guide/entities-progress.md.</summary>
 public sealed class CallProgress<T>
 {
     public ProgressKind Kind { get; init; }

@@ -5,7 +5,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// An entity's list, of any length. A handler loads only the items that it asks for, and its changes are committed with the state, also those made
-/// in place. Use it only in a handler. See docs/entities-collections.md.
+/// in place. Use it only in a handler. See docs/guide/entities-collections.md.
 /// </summary>
 public sealed class DurableList<TItem> : IDurableCollection, IDurableList
     where TItem : notnull

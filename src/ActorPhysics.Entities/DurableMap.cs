@@ -5,7 +5,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// An entity's map from strings to values, of any size. A handler loads only the values that it asks for, and its changes are committed with the
-/// state, also those made in place. Use it only in a handler. See docs/entities-collections.md.
+/// state, also those made in place. Use it only in a handler. See docs/guide/entities-collections.md.
 /// </summary>
 public sealed class DurableMap<TValue> : IDurableCollection
     where TValue : notnull

@@ -102,7 +102,7 @@ public abstract class Entity
     /// Calls another system through the outbox, once this call is committed. For an <see cref="IRequest{TReply}"/> the entity must handle
     /// <see cref="Answer{TRequest, TReply}"/>. Any other request gets no answer, and becomes a dead letter if it fails for good.
     /// </summary>
-    /// <param name="destination">The name of a deliverer or web service (docs/entities-calls.md).</param>
+    /// <param name="destination">The name of a deliverer or web service (docs/guide/entities-calls.md).</param>
     protected void Call(string destination, object request) => Context.Call(destination, request, options: null);
 
     /// <summary>Makes a call with a name, with a deadline or in no order.</summary>
@@ -119,7 +119,7 @@ public abstract class Entity
 
 /// <summary>
 /// A durable actor. Each method named <c>Handle</c> or <c>HandleAsync</c> handles the type of its one parameter. Every call gets a new instance from dependency
-/// injection, so only <see cref="State"/> lasts. A handler may run more than once for one call, and one outcome counts. See docs/entities.md.
+/// injection, so only <see cref="State"/> lasts. A handler may run more than once for one call, and one outcome counts. See docs/guide/entities.md.
 /// </summary>
 public abstract class Entity<TState> : Entity
     where TState : class, new()

@@ -8,7 +8,7 @@ public static class EntityActions
 {
     /// <summary>
     /// Sends a request to another entity once this call is committed. Its reply, refusal or time-out comes back as one
-    /// <see cref="Answer{TRequest, TReply}"/>. See docs/entities-asking.md.
+    /// <see cref="Answer{TRequest, TReply}"/>. See docs/guide/entities-asking.md.
     /// </summary>
     /// <param name="request">An <see cref="IRequest{TReply}"/>. It takes effect once, in order with this entity's messages to that one.</param>
     /// <param name="timeout">
@@ -33,7 +33,9 @@ public static class EntityActions
         asker.Context.AskAll(typeof(TEntity), typeof(TRequest), [.. requests.Select(each => (each.Id, (object)each.Request))], timeout);
     }
 
-    /// <summary>Adds an event to the entity's history, committed with this call. It outlasts <c>Delete</c>. See docs/entities-events.md.</summary>
+    /// <summary>
+    /// Adds an event to the entity's history, committed with this call. It outlasts <c>Delete</c>. See docs/guide/entities-events.md.
+    /// </summary>
     /// <param name="happened">It is stored under the full name of its class, or its <see cref="EventNameAttribute"/>.</param>
     public static void Record(this Entity entity, object happened)
     {
@@ -44,7 +46,7 @@ public static class EntityActions
 
     /// <summary>
     /// As <c>Delete</c>, and also removes the entity's events, past states and stored replies. A repeated request still takes effect only once.
-    /// See docs/entities-erasure.md.
+    /// See docs/guide/entities-erasure.md.
     /// </summary>
     public static void Erase(this Entity entity) => entity.Erase(cancelCalls: false);
 
@@ -58,7 +60,7 @@ public static class EntityActions
 
     /// <summary>
     /// As <see cref="Erase(Entity)"/>, and in the same commit the entity goes on with an anonymous state, such as one with only its balance.
-    /// The timers, items and events that the handler adds afterwards are kept too. See docs/entities-erasure.md.
+    /// The timers, items and events that the handler adds afterwards are kept too. See docs/guide/entities-erasure.md.
     /// </summary>
     /// <param name="state">It becomes <c>State</c>, and must hold no personal data.</param>
     /// <param name="cancelCalls">Whether the pending calls of earlier handlers get no further attempt. Otherwise they are still made.</param>

@@ -4,7 +4,7 @@ using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>Tells, before a deployment, whether this build reads all that a backup holds of entities. See docs/entities-changes.md.</summary>
+/// <summary>Tells, before a deployment, whether this build reads all that a backup holds of entities. See docs/guide/entities-changes.md.</summary>
 public sealed class EntityBackupCheck
 {
     private const int MaxShown = 50;

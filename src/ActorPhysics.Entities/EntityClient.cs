@@ -13,7 +13,7 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>Calls, finds and watches a cluster's entities. Each node has one. Thread-safe. See docs/entities.md.</summary>
+/// <summary>Calls, finds and watches a cluster's entities. Each node has one. Thread-safe. See docs/guide/entities.md.</summary>
 public sealed class EntityClient
 {
     /// <summary>Creates a client in a process that is no node. Keep it as long as the connection.</summary>
@@ -53,7 +53,7 @@ public sealed class EntityClient
 
     /// <summary>
     /// Creates a client that needs only the classes of requests, replies, states and events. It names entity types by strings, and all handlers
-    /// run on the nodes, also in a transaction. Keep it as long as the connection. See docs/entities-front-end.md.
+    /// run on the nodes, also in a transaction. Keep it as long as the connection. See docs/guide/entities-front-end.md.
     /// </summary>
     public static EntityClient Remote(ActorPhysicsClient client) => Remote(client, services: null);
 
@@ -128,7 +128,7 @@ public sealed class EntityClient
 
     /// <summary>
     /// Reads the members and quorums with which a reply's certificate is verified. It asks every node, so keep the result for all replies of that
-    /// group and config epoch. See docs/entities-certificates.md.
+    /// group and config epoch. See docs/guide/entities-certificates.md.
     /// </summary>
     /// <param name="frontier">The reply's <see cref="Reply{T}.Frontier"/>.</param>
     /// <returns>Null if no node that answers has that configuration, as after a change of the shard's members.</returns>

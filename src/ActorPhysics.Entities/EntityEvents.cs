@@ -32,7 +32,7 @@ public sealed record EntityEvent<TEvent>(string Id, long Number, DateTimeOffset 
 
 /// <summary>
 /// The events of one entity type. They are kept until their entity is erased, so a reader may be behind for any time. Each entity's events come in
-/// order. Thread-safe. See docs/entities-events.md.
+/// order. Thread-safe. See docs/guide/entities-events.md.
 /// </summary>
 public sealed class EntityEvents<TEvent>
     where TEvent : class

@@ -4,7 +4,7 @@ using ActorPhysics.Entities.Queries;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>A query that indexes or an explicit scan answer. It is immutable. See docs/entities-queries.md.</summary>
+/// <summary>A query that indexes or an explicit scan answer. It is immutable. See docs/guide/entities-queries.md.</summary>
 public sealed class EntityQuery<TState>
     where TState : class
 {

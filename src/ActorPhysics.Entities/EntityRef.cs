@@ -53,7 +53,7 @@ public sealed class EntityRef
 
     /// <summary>
     /// As <see cref="AskAsync{TReply}"/>, and also returns the call's place in its shard's log, with the commit certificate. A call without an entry
-    /// of its own, such as a read or a repeat, gets a read certificate instead. See docs/entities-certificates.md.
+    /// of its own, such as a read or a repeat, gets a read certificate instead. See docs/guide/entities-certificates.md.
     /// </summary>
     /// <exception cref="InvalidOperationException">The handle belongs to a transaction.</exception>
     public Task<Reply<TReply>> AskWithCertificateAsync<TReply>(
@@ -66,7 +66,7 @@ public sealed class EntityRef
 
     /// <summary>
     /// Yields the items of a <see cref="DurableList{TItem}"/> from an index on, up to the length that it had when the reading began. It runs no
-    /// handler, and loads a page at a time. Each page is a linearizable read. See docs/entities-collections.md.
+    /// handler, and loads a page at a time. Each page is a linearizable read. See docs/guide/entities-collections.md.
     /// </summary>
     /// <exception cref="ArgumentException">The entity's class declares no such collection.</exception>
     /// <exception cref="RefusedException">A read filter hides the entity.</exception>
@@ -85,7 +85,7 @@ public sealed class EntityRef
 
     /// <summary>
     /// Follows what the functions of this entity's calls report, until it is cancelled. It begins with the running calls, or else with the one that
-    /// has just ended, and waits out outages. See docs/entities-progress.md.
+    /// has just ended, and waits out outages. See docs/guide/entities-progress.md.
     /// </summary>
     /// <param name="destination">Only the calls to this destination.</param>
     /// <param name="name">Only the calls with this <see cref="CallOptions.Name"/>.</param>

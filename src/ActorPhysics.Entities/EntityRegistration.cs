@@ -22,7 +22,7 @@ public static class EntityRegistration
     }
 
     /// <summary>
-    /// Sends a message to an entity by the calendar, once in the cluster. Every node registers the same schedules. See docs/entities-jobs.md.
+    /// Sends a message to an entity by the calendar, once in the cluster. Every node registers the same schedules. See docs/guide/entities-jobs.md.
     /// </summary>
     /// <param name="name">It is stored, so it never changes: 1 to 64 of a-z, 0-9, '-' and '.'.</param>
     /// <param name="cron">Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds.</param>
@@ -60,7 +60,7 @@ public static class EntityRegistration
         return effects;
     }
 
-    /// <summary>Adds a function that knows its attempt, and hears when its call is cancelled. See docs/entities-long-calls.md.</summary>
+    /// <summary>Adds a function that knows its attempt, and hears when its call is cancelled. See docs/guide/entities-long-calls.md.</summary>
     /// <param name="call">A <see cref="RefusedException"/> is final. After any other exception it is called again.</param>
     /// <exception cref="ArgumentException">The destination takes this type already, or is a deliverer for all types.</exception>
     public static EffectDeliverers AddService<TRequest, TReply>(

@@ -12,7 +12,7 @@ public static class EntityServiceExtensions
 {
     /// <summary>
     /// Adds a remote <see cref="EntityClient"/> for a front end that is no node. It connects when it is first used, so the application starts
-    /// while the cluster is down. See docs/entities-front-end.md.
+    /// while the cluster is down. See docs/guide/entities-front-end.md.
     /// </summary>
     /// <param name="nodes">The client addresses of some nodes, as <c>host:port</c>. One text may list several, with commas.</param>
     /// <exception cref="FormatException">An address is malformed.</exception>
@@ -31,7 +31,7 @@ public static class EntityServiceExtensions
 
     /// <summary>
     /// Names the <see cref="RequestValues">request value</see> that holds the tenant, so that each tenant has its own idempotency keys. Call it
-    /// alike on the nodes and in each front end. See docs/entities-context.md.
+    /// alike on the nodes and in each front end. See docs/guide/entities-context.md.
     /// </summary>
     /// <param name="name">Exactly as it is set. Null says that the application has no tenants.</param>
     public static IServiceCollection UseTenantValue(this IServiceCollection services, string? name) =>

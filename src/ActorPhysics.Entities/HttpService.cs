@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>How one type of request is sent to a web service. The functions run for each attempt. See docs/entities-web-services.md.</summary>
+/// <summary>How one type of request is sent to a web service. The functions run for each attempt. See docs/guide/entities-web-services.md.</summary>
 public sealed class HttpService<TRequest>
 {
     /// <summary>Gives the client, as in <c>() => factory.CreateClient("cards")</c>. It is not disposed of.</summary>

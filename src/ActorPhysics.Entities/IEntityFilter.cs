@@ -2,7 +2,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// Runs around every handler, for authorization and logging. Register it as a service; several run in the order of their registration. Like a
-/// handler, it may run more than once for one call. See docs/entities-context.md.
+/// handler, it may run more than once for one call. See docs/guide/entities-context.md.
 /// </summary>
 public interface IEntityFilter
 {

@@ -2,7 +2,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// Decides which entities a caller may read through <see cref="EntityClient.States{TState}"/> and <see cref="EntityClient.Events{TEvent}"/>.
-/// Register it as a service in each process that reads, also in a front end. See docs/entities-context.md.
+/// Register it as a service in each process that reads, also in a front end. See docs/guide/entities-context.md.
 /// </summary>
 public interface IEntityReadFilter
 {

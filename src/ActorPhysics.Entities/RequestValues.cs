@@ -6,7 +6,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// Small values, such as a tenant or a user, that travel with a request: into its handler, and from there with its timers, messages, calls and
-/// events. They belong to the running asynchronous flow, as an <see cref="AsyncLocal{T}"/> does. See docs/entities-context.md.
+/// events. They belong to the running asynchronous flow, as an <see cref="AsyncLocal{T}"/> does. See docs/guide/entities-context.md.
 /// </summary>
 public static class RequestValues
 {

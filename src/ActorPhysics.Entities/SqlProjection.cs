@@ -5,7 +5,7 @@ using ActorPhysics.Entities.Events;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>SQL tables that follow from events, exactly once. It works with PostgreSQL and SQLite. See docs/entities-events.md.</summary>
+/// <summary>SQL tables that follow from events, exactly once. It works with PostgreSQL and SQLite. See docs/guide/entities-events.md.</summary>
 public sealed class SqlProjection<TEvent>
     where TEvent : class
 {

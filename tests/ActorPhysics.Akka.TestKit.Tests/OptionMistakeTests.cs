@@ -9,7 +9,7 @@ public sealed class OptionMistakeTests
     [InlineData("DataDirectroy=data", "Physics:DataDirectroy is not an option. Did you mean Physics:DataDirectory?")]
     [InlineData("NODE_ID=1", "Physics:NODE_ID is not an option. Did you mean Physics:NodeId?")]
     [InlineData("Tls:Certificat=node.pem", "Physics:Tls:Certificat is not an option. Did you mean Physics:Tls:Certificate?")]
-    [InlineData("Colour=red", "Physics:Colour is not an option: see docs/options.md.")]
+    [InlineData("Colour=red", "Physics:Colour is not an option: see docs/reference/options.md.")]
     [InlineData("Nodes=127.0.0.1:4051,127.0.0.1:4052", "Physics:Nodes is a list. Give its items as Physics:Nodes:0, Physics:Nodes:1 and so on.")]
     [InlineData("Tls:Admins=anna", "Physics:Tls:Admins is a list.")]
     [InlineData("NodeId=one", "Physics:NodeId")]

@@ -25,7 +25,7 @@ public sealed class RobustnessTests
     [Fact]
     public void Every_rule_is_a_suggestion_that_the_manual_explains()
     {
-        string page = File.ReadAllText(Path.Combine(Repository.Folder("docs"), "writing-a-machine.md"));
+        string page = File.ReadAllText(Path.Combine(Repository.Folder("docs"), "engine", "writing-a-machine.md"));
         Assert.All(new MachineAnalyzer().SupportedDiagnostics, rule =>
         {
             Assert.Equal(DiagnosticSeverity.Info, rule.DefaultSeverity);
@@ -35,7 +35,8 @@ public sealed class RobustnessTests
 
     [Fact]
     public async Task A_message_names_the_method_the_mistake_and_the_remedy() => Assert.Equal(
-        "M.Apply reads the clock (DateTime.Now), so replicas and replays compute different states. Use context.Time, or put the time in the command (docs/writing-a-machine.md#rules).",
+        "M.Apply reads the clock (DateTime.Now), so replicas and replays compute different states. "
+            + "Use context.Time, or put the time in the command (docs/engine/writing-a-machine.md#rules).",
         Assert.Single(await MachineSource.AnalyzeAsync(Example.Source(Example.Applying("return DateTime.Now;")))).GetMessage(System.Globalization.CultureInfo.InvariantCulture));
 
     [Fact]

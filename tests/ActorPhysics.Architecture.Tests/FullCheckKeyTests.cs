@@ -8,7 +8,7 @@ namespace ActorPhysics.Architecture.Tests;
 public sealed class FullCheckKeyTests(FullCheckKeyTests.PassedCheckout checkout) : IClassFixture<FullCheckKeyTests.PassedCheckout>
 {
     [LinuxTheory]
-    [InlineData("docs/ci.md", "Docs.Tests Core.Tests", "seeds-world vote-forgotten Hosts.Tests Cli.Tests native samples size format")]
+    [InlineData("docs/design/ci.md", "Docs.Tests Core.Tests", "seeds-world vote-forgotten Hosts.Tests Cli.Tests native samples size format")]
     [InlineData("src/ActorPhysics.Akka/New.cs", "Hosts.Tests samples aspire call-function-forgets-attempts", "seeds-world vote-forgotten")]
     [InlineData("src/ActorPhysics.Contracts/New.cs", "seeds-world vote-forgotten Wire.Tests", "Protocol.Tests kubernetes")]
     [InlineData("src/ActorPhysics.Cli/Mutants/MutantRun.cs", "vote-forgotten copy-misses-deletion", "Entities.Tests")]

@@ -7,7 +7,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Tests;
 
-/// <summary>The size limits of docs/limits.md, at and past each limit, against a node with default limits and a capped heap.</summary>
+/// <summary>The size limits of docs/reference/limits.md, at and past each limit, against a node with default limits and a capped heap.</summary>
 public sealed class LimitTests(CappedNode node) : IClassFixture<CappedNode>
 {
     private const int MiB = 1024 * 1024;

@@ -9,7 +9,7 @@ namespace ActorPhysics.Core.Tests;
 public sealed partial class GlossaryTests
 {
     private static readonly string Root = FindRoot();
-    private static readonly string Glossary = File.ReadAllText(Path.Combine(Root, "docs", "GLOSSARY.md"));
+    private static readonly string Glossary = File.ReadAllText(Path.Combine(Root, "docs", "reference", "GLOSSARY.md"));
 
     [Fact]
     public void Every_invariant_of_the_protocol_is_explained()

@@ -10,7 +10,7 @@ public sealed class LinkTests
     [Fact]
     public void Every_link_leads_to_a_file_and_an_anchor()
     {
-        string[] others = ["CHANGELOG.md", "samples/Agents/README.md", "samples/Banking/README.md"];
+        IEnumerable<string> others = Pages.OtherFiles.Where(file => Path.GetExtension(file) == ".md").Append("CHANGELOG.md");
         string[] broken = [.. Pages.All.Concat(others).SelectMany(page => Pages.Parse(page).Descendants<LinkInline>()
             .Where(link => !link.Url!.Contains("://", StringComparison.Ordinal) && !Exists(page, link.Url))
             .Select(link => $"{page}: {link.Url}"))];
@@ -19,11 +19,11 @@ public sealed class LinkTests
 
     [Theory]
     [InlineData("docs/missing.md")]
-    [InlineData("docs/concepts.md#missing")]
+    [InlineData("docs/engine/concepts.md#missing")]
     [InlineData("#missing")]
     public void A_broken_link_is_noticed(string url) => Assert.False(Exists("README.md", url));
 
-    private static bool Exists(string page, string url)
+    internal static bool Exists(string page, string url)
     {
         string[] parts = url.Split('#');
         string target = Path.Combine(Repository.Root, parts[0].Length == 0 ? page : Path.Combine(Path.GetDirectoryName(page)!, parts[0]));

@@ -10,7 +10,7 @@ public sealed class OptionTests
     [Fact]
     public void The_manual_lists_exactly_the_public_options()
     {
-        IEnumerable<string> listed = Pages.Parse("docs/options.md").Descendants<TableRow>()
+        IEnumerable<string> listed = Pages.Parse("docs/reference/options.md").Descendants<TableRow>()
             .SelectMany(row => row[0].Descendants<CodeInline>().Select(code => code.Content));
 
         Assert.Equal(KeysOf(typeof(ActorPhysicsOptions)).Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));

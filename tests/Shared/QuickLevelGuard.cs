@@ -19,7 +19,7 @@ internal sealed class QuickLevelGuardAttribute : BeforeAfterTestAttribute
         {
             Assert.Fail(
                 $"{test.Name} is a quick test, and starts a cluster of its own. Share one through a fixture if the test breaks nothing, "
-                + "or give the test a level. See docs/ci.md.");
+                + "or give the test a level. See docs/design/ci.md.");
         }
     }
 

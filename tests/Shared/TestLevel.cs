@@ -2,7 +2,7 @@ namespace ActorPhysics.Testing;
 
 /// <summary>
 /// Keeps a test or a class out of <c>dotnet test ActorPhysics.sln</c>: <c>[Trait(TestLevel.Name, TestLevel.Gate)]</c>. A test with both levels
-/// counts as <see cref="Full"/>. See docs/ci.md.
+/// counts as <see cref="Full"/>. See docs/design/ci.md.
 /// </summary>
 internal static class TestLevel
 {

@@ -88,7 +88,8 @@ internal sealed class BftDriver : StepperDriver
     /// <summary>Why the member takes no part, and what to do; null if it is not barred.</summary>
     public string? Bar => !_state.IsBarred ? null
         : !_state.HasCurrentKey ? "signs nothing, because the group has replaced its key. Restart it with the new signing-key and the public-keys file that 'actorphysics keys replace' wrote"
-        : $"signs nothing, because it has lost storage: {_state.Standing.Loss}. Give it a new key with 'actorphysics keys replace --member {_state.Self.Value}' (docs/byzantine.md)";
+        : $"signs nothing, because it has lost storage: {_state.Standing.Loss}. "
+            + $"Give it a new key with 'actorphysics keys replace --member {_state.Self.Value}' (docs/engine/byzantine.md)";
 
     /// <summary>Whether the member has, at some time in this run, applied all that its group had committed.</summary>
     public bool HasCaughtUp { get; private set; }

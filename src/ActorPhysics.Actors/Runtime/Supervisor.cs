@@ -14,7 +14,7 @@ public interface ISupervised
 
 /// <summary>Why an actor was stopped.</summary>
 /// <param name="Actor">Whose fault it was.</param>
-/// <param name="Invariant">The broken invariant's name as in docs/GLOSSARY.md, or null when the fault was of another kind.</param>
+/// <param name="Invariant">The broken invariant's name as in docs/reference/GLOSSARY.md, or null when the fault was of another kind.</param>
 /// <param name="Fault">What was thrown.</param>
 /// <param name="At">When, on the clock of the actor's loop.</param>
 public sealed record ActorFailure(ActorName Actor, string? Invariant, Exception Fault, MonotonicTime At)

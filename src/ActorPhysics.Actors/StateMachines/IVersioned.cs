@@ -2,7 +2,7 @@ namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>
 /// Lets a state machine be upgraded one node at a time. The group raises <see cref="ApplyContext.MachineVersion"/> once every member has registered the
-/// machine with the new version, and commands that need that version wait until then. See docs/evolving-a-machine.md.
+/// machine with the new version, and commands that need that version wait until then. See docs/engine/evolving-a-machine.md.
 /// </summary>
 /// <typeparam name="TCommand">The machine's command; <c>ReadOnlySpan&lt;byte&gt;</c> for an <see cref="IReplicatedStateMachine"/>.</typeparam>
 /// <typeparam name="TQuery">Its query, likewise.</typeparam>

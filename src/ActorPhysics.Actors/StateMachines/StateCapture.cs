@@ -5,7 +5,7 @@ using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Actors.StateMachines;
 
-/// <summary>Creates and reads state snapshots. docs/serialization.md lists the types that JSON supports.</summary>
+/// <summary>Creates and reads state snapshots. docs/reference/serialization.md lists the types that JSON supports.</summary>
 public static class StateCapture
 {
     /// <summary>Captures an immutable value. It is serialized later, on another thread, so it must never change.</summary>

@@ -49,7 +49,7 @@ public sealed class StateMachineDefinition
 
     /// <summary>
     /// Whether each snapshot is verified before the log is trimmed behind it. It is restored into a second instance, unless instances may share state
-    /// (docs/serialization.md).
+    /// (docs/reference/serialization.md).
     /// </summary>
     public bool VerifiesSnapshots { get; init; } = true;
 

@@ -70,7 +70,7 @@ internal static class SystemChecks
             system.Log.Warning(
                 "This node hosts a replica of causal space '{0}', but Akka.Cluster's split-brain resolver shuts down a node that stays cut off. To keep serving, set "
                     + "akka.cluster.downing-provider-class = \"Akka.Cluster.NoDowning, Akka.Cluster\" on all members; singletons and shards then no longer fail over "
-                    + "by themselves (docs/causal-spaces.md)",
+                    + "by themselves (docs/engine/causal-spaces.md)",
                 space);
         }
     }

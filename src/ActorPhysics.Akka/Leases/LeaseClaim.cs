@@ -7,7 +7,7 @@ namespace ActorPhysics.Akka.Leases;
 /// </summary>
 /// <remarks>
 /// The holder counts from before it sent a record, and a rival from after it first read that record, each on its own monotonic clock. The rival waits
-/// for the record's timeout and the holder for less, by the drift bound, so the holder's time is up first. See docs/akka-lease.md.
+/// for the record's timeout and the holder for less, by the drift bound, so the holder's time is up first. See docs/hosts/akka-lease.md.
 /// </remarks>
 /// <param name="grace">The holder gives up this much earlier still, so that its actors have time to stop.</param>
 internal sealed class LeaseClaim(ILeaseStore store, Func<MonotonicTime> clock, string owner, TimeSpan timeout, ClockDriftBound drift, TimeSpan grace)

@@ -10,7 +10,7 @@ namespace ActorPhysics.Akka.Machines;
 /// <summary>
 /// Payloads of a state machine by Hyperion, for those who have such commands already; the default is JSON. Hyperion names CLR types in what it writes, so
 /// only the types that are listed can be read, whatever the bytes say. Every replica must have the same list, in the same order: it is part of the format.
-/// docs/serialization.md lists what is refused.
+/// docs/reference/serialization.md lists what is refused.
 /// </summary>
 /// <typeparam name="TValue">The commands, results, queries or answers.</typeparam>
 public sealed class HyperionCommandCodec<TValue> : ICommandCodec<TValue>, ICodecWarning
@@ -56,7 +56,8 @@ public sealed class HyperionCommandCodec<TValue> : ICommandCodec<TValue>, ICodec
     public bool DetectsRenames { get; init; }
 
     string? ICodecWarning.Warning => DetectsRenames ? null
-        : $"Hyperion stores no names, so renaming a member of {typeof(TValue).Name} can swap the values of logged commands. Set {nameof(DetectsRenames)} on its codec (docs/serialization.md).";
+        : $"Hyperion stores no names, so renaming a member of {typeof(TValue).Name} can swap the values of logged commands. "
+            + $"Set {nameof(DetectsRenames)} on its codec (docs/reference/serialization.md).";
 
     /// <exception cref="NotSupportedException">The value is null, has a cycle, is too deep or too large, or would not come back as it is. Nothing is written.</exception>
     public void Encode(TValue value, IBufferWriter<byte> output)

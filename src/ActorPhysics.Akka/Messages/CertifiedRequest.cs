@@ -2,7 +2,7 @@ using ActorPhysics.Client;
 
 namespace ActorPhysics.Akka.Messages;
 
-/// <summary>A request to an entity's actor that is answered with a <see cref="CertifiedReply"/>. See docs/entities-certificates.md.</summary>
+/// <summary>A request to an entity's actor that is answered with a <see cref="CertifiedReply"/>. See docs/guide/entities-certificates.md.</summary>
 /// <param name="Request">The entity's request, or an <see cref="IdempotentRequest"/> around it.</param>
 public sealed record CertifiedRequest(object Request);
 

@@ -80,5 +80,5 @@ internal static class OtherStoreCheck
         + "To move the cluster, start it with that setting, stop its clients, run `actorphysics backup FILE` and `actorphysics restore FILE --data DIR`, "
         + "and start the restored cluster with the new setting. "
         + $"Or, if every group has three voters or more, move one node at a time: while the others run, {setAside} and start this node, which copies its data from them. "
-        + "See \"Moving to the other store\" in docs/akka-storage.md.");
+        + "See \"Moving to the other store\" in docs/hosts/akka-storage.md.");
 }

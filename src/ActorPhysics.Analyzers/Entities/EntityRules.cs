@@ -8,7 +8,7 @@ namespace ActorPhysics.Analyzers.Entities;
 /// </summary>
 internal static class EntityRules
 {
-    private const string Page = "docs/entities-analyzer.md";
+    private const string Page = "docs/guide/entities-analyzer.md";
 
     public static readonly DiagnosticDescriptor NoHandler = Rule(
         "AP0101", "A method looks like a handler, but is none",

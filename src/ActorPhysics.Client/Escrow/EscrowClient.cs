@@ -19,8 +19,8 @@ public enum SpendOutcome
 }
 
 /// <summary>
-/// Spends the units of a pool that must never go below zero, at one holder and without a quorum (docs/escrow.md). The holder's node keeps all state, so
-/// any number of clients may share it. Thread-safe.
+/// Spends the units of a pool that must never go below zero, at one holder and without a quorum (docs/engine/escrow.md).
+/// The holder's node keeps all state, so any number of clients may share it. Thread-safe.
 /// </summary>
 public sealed class EscrowClient
 {

@@ -9,7 +9,8 @@ namespace ActorPhysics.Client.Streams;
 
 /// <summary>
 /// A thread-safe client of a space that runs the built-in <c>stream</c> machine. Reads are linearizable, and tasks end as those of
-/// <see cref="SpaceClient"/>. A request beyond the <see cref="StreamLimits"/> is not sent, and throws <see cref="ArgumentException"/>. See docs/streams.md.
+/// <see cref="SpaceClient"/>. A request beyond the <see cref="StreamLimits"/> is not sent, and throws <see cref="ArgumentException"/>.
+/// See docs/engine/streams.md.
 /// </summary>
 public sealed class StreamClient(ActorPhysicsClient client, string space)
 {

@@ -3,7 +3,7 @@ using ActorPhysics.Protocol.Transactions;
 
 namespace ActorPhysics.Client.Transactions;
 
-/// <summary>Runs atomic, strictly serializable transactions across spaces and groups (docs/transactions.md). Thread-safe.</summary>
+/// <summary>Runs atomic, strictly serializable transactions across spaces and groups (docs/engine/transactions.md). Thread-safe.</summary>
 public sealed class TransactionClient
 {
     private readonly ITransactionCarrier _carrier;

@@ -9,7 +9,7 @@ public enum JobStatus
     Stopped,
 }
 
-/// <summary>The progress of a bulk job. See docs/entities-jobs.md.</summary>
+/// <summary>The progress of a bulk job. See docs/guide/entities-jobs.md.</summary>
 public sealed class JobState
 {
     public JobStatus Status { get; set; }

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace ActorPhysics.Entities.Processes;
 
-/// <summary>The base of a process's state. The runtime keeps these members. See docs/entities-processes.md.</summary>
+/// <summary>The base of a process's state. The runtime keeps these members. See docs/guide/entities-processes.md.</summary>
 [OrderedIndex(nameof(Step), nameof(StepSince), IgnoresMigrationSteps = true)]
 [OrderedIndex(nameof(OverdueAt), IgnoresMigrationSteps = true)]
 public abstract class ProcessState

@@ -7,7 +7,7 @@ namespace ActorPhysics.Entities.Calls;
 
 /// <summary>
 /// Gets the certificate of one call. Invariant: a reply names an entry only if that entry committed the call's outcome, or checked what it read.
-/// See docs/entities-certificates.md.
+/// See docs/guide/entities-certificates.md.
 /// </summary>
 internal sealed class CallCertificate(EntityCaller caller, ByteString key, TimeSpan timeout)
 {

@@ -8,7 +8,9 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Collections;
 
-/// <summary>Reads the committed items of one map or list from its shard, past the entity's activation. See docs/entities-collections.md.</summary>
+/// <summary>
+/// Reads the committed items of one map or list from its shard, past the entity's activation. See docs/guide/entities-collections.md.
+/// </summary>
 internal sealed class CollectionReader(EntityClient entities, EntityType type, ByteString key, CollectionType wanted)
 {
     private const int PageItems = 256;

@@ -6,7 +6,7 @@ namespace ActorPhysics.Entities.Events;
 internal static class ConstraintErrors
 {
     public const string ForeignKeyAdvice = " If that concerns the row of an erased entity, declare 'on delete cascade' or 'on delete set null', "
-        + "and insert a placeholder before you refer to a row. See docs/entities-events.md.";
+        + "and insert a placeholder before you refer to a row. See docs/guide/entities-events.md.";
 
     public static bool IsOfUniqueValue(DbException? error) => Is(error, "23505", "UNIQUE constraint failed");
 

@@ -6,7 +6,7 @@ namespace ActorPhysics.Entities.Jobs;
 
 /// <summary>
 /// An entity that sends a message to every entity that a query selects, once each and at a set rate. Register it with <c>AddEntity</c>, and send it
-/// a <see cref="StartJob{TMessage}"/>. See docs/entities-jobs.md.
+/// a <see cref="StartJob{TMessage}"/>. See docs/guide/entities-jobs.md.
 /// </summary>
 /// <typeparam name="TState">The state of the receivers.</typeparam>
 /// <typeparam name="TMessage">What each of them gets.</typeparam>

@@ -4,7 +4,7 @@ namespace ActorPhysics.Entities.Processes;
 
 /// <summary>
 /// An entity that goes through named steps. Each method that returns a <see cref="Step"/> is one: it changes the state, and says what to wait for.
-/// Only names are stored, and nothing is replayed. Handlers run at any time, as in every entity. See docs/entities-processes.md.
+/// Only names are stored, and nothing is replayed. Handlers run at any time, as in every entity. See docs/guide/entities-processes.md.
 /// </summary>
 public abstract class Process<TState> : Entity<TState>
     where TState : ProcessState, new()
@@ -42,7 +42,7 @@ public abstract class Process<TState> : Entity<TState>
     protected Step Ask<TEntity>(string id, object request, Delegate then)
         where TEntity : Entity => Await(Context.PrepareQuestion(typeof(TEntity), id, request, Timeout.InfiniteTimeSpan), request, then);
 
-    /// <summary>Makes a call for each request, some at a time, and waits for all answers. See docs/entities-children.md.</summary>
+    /// <summary>Makes a call for each request, some at a time, and waits for all answers. See docs/guide/entities-children.md.</summary>
     /// <param name="then">A step that takes up to 256 <see cref="Answers{TRequest, TReply}"/>. With <paramref name="each"/>, it takes none.</param>
     /// <param name="each">A method that takes each <see cref="Answer{TRequest, TReply}"/> in the order of the requests, as a handler would.</param>
     /// <param name="atOnce">From 1 to 256.</param>

@@ -7,7 +7,9 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace ActorPhysics.Entities.Services;
 
-/// <summary>Finds the members of a reply that would hold a default in place of what the other system said. See docs/entities-calls.md.</summary>
+/// <summary>
+/// Finds the members of a reply that would hold a default in place of what the other system said. See docs/guide/entities-calls.md.
+/// </summary>
 internal sealed class ReplyCheck(JsonSerializerOptions options)
 {
     // Protobuf's JSON leaves out the zero of an enum, which by its convention has such a name.

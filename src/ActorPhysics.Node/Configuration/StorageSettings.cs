@@ -37,7 +37,7 @@ public sealed record JournalSettings
     public required int? SpinIterations { get; init; }
 }
 
-/// <summary>What the groups with <c>storage = disk</c> share on a node. See docs/disk-storage.md.</summary>
+/// <summary>What the groups with <c>storage = disk</c> share on a node. See docs/engine/disk-storage.md.</summary>
 public sealed record StoreSettings
 {
     /// <summary>The folder of their state. Null: beside the journal.</summary>

@@ -57,7 +57,8 @@ internal static class BftRules
         if (evidence.Barred)
         {
             yield return new Finding("Member needs a new key", group, $"{node} does not vote, so the group tolerates one fault less",
-                $"Make a key with 'actorphysics keys new', run 'actorphysics keys replace --member {node.Value}', and restart {node} with that key. See docs/byzantine.md.").AtOnce();
+                $"Make a key with 'actorphysics keys new', run 'actorphysics keys replace --member {node.Value}', "
+                    + $"and restart {node} with that key. See docs/engine/byzantine.md.").AtOnce();
         }
 
         if (replica.Group.Divergence.Length > 0)

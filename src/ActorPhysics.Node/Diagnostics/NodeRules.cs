@@ -43,7 +43,8 @@ internal static class NodeRules
             ProblemKind.Quota => As("Quota reached", "Delete data, split the shard or raise the quota. See docs/operations/capacity.md.").AtOnce(),
             ProblemKind.Warning => As("Mistake in the application", "Do what it says, and deploy. See docs/operations/diagnosis.md.").AtOnce(),
             ProblemKind.Backlog => As("Owed work waits", "'actorphysics outbox' shows each queue. See docs/operations/effects.md.").AtOnce(),
-            ProblemKind.ClusterSplit => As("Two Akka clusters", "Stop all members of the smaller one, then start them again. See docs/akka-cluster.md.").AtOnce(),
+            ProblemKind.ClusterSplit =>
+                As("Two Akka clusters", "Stop all members of the smaller one, then start them again. See docs/hosts/akka-cluster.md.").AtOnce(),
             ProblemKind.FoundedTwice => As("Founded twice", "Copy the storage of all nodes, then do what it says. A restart does not help.").AtOnce(),
             ProblemKind.WrongClock => As("Wrong clock", "Correct the clock; no restart is needed. See docs/operations/clocks.md.").AtOnce(),
             ProblemKind.SlowNode => As("Node slow", $"Remove the cause; no restart is needed. {SeePartialFailures}").AtOnce(),

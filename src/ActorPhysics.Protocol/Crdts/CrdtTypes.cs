@@ -1,6 +1,6 @@
 namespace ActorPhysics.Protocol.Crdts;
 
-/// <summary>The names of the built-in replicated types (docs/crdts.md).</summary>
+/// <summary>The names of the built-in replicated types (docs/engine/crdts.md).</summary>
 public static class CrdtTypes
 {
     public const string GrowOnlyCounter = "gcounter";

@@ -3,7 +3,9 @@ using System.IO.Hashing;
 
 namespace ActorPhysics.Serialization;
 
-/// <summary>Collects what a machine's Restore or Absorb did not read of its JSON, and decides whether that is a loss. See docs/evolving-a-machine.md.</summary>
+/// <summary>
+/// Collects what a machine's Restore or Absorb did not read of its JSON, and decides whether that is a loss. See docs/engine/evolving-a-machine.md.
+/// </summary>
 public sealed class UnreadMembers(string machineName, IEnumerable<string> droppedMembers)
 {
     private const int MostNamed = 5;

@@ -12,7 +12,9 @@ using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Simulation.TestKit;
 
-/// <summary>Tests your entities on a simulated cluster with crashes, partitions, wrong clocks, splits and merges. See docs/entities-simulation.md.</summary>
+/// <summary>
+/// Tests your entities on a simulated cluster with crashes, partitions, wrong clocks, splits and merges. See docs/guide/entities-simulation.md.
+/// </summary>
 public sealed class EntitySimulation
 {
     /// <summary>Calls <see cref="EntityRegistration.AddEntity{TEntity}"/> as your nodes do.</summary>

@@ -24,7 +24,7 @@ namespace ActorPhysics.Simulation.TestKit;
 ///     .Run();
 /// </code>
 /// Each seed also tries queries, snapshots, transactions, splits and merges one by one, as far as the machine supports them.
-/// A seed is a world: the same seed and the same code give the same run. docs/testing-your-state-machine.md tells more.
+/// A seed is a world: the same seed and the same code give the same run. docs/engine/testing-your-state-machine.md tells more.
 /// </summary>
 public static class SimulationTest
 {

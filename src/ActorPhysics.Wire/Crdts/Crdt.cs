@@ -5,7 +5,7 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Wire.Crdts;
 
 /// <summary>
-/// Your own replicated type, as a delta-state CRDT (docs/crdts.md). States are immutable, and the methods depend only on their arguments.
+/// Your own replicated type, as a delta-state CRDT (docs/engine/crdts.md). States are immutable, and the methods depend only on their arguments.
 /// Check the type with <c>CalmTest</c>.
 /// </summary>
 /// <param name="name">Stored with every value, so it must never change.</param>

@@ -25,7 +25,7 @@ public interface ICommandCodec<TValue>
 public sealed record StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>(
     ICommandCodec<TCommand> Command, ICommandCodec<TResult> Result, ICommandCodec<TQuery> Query, ICommandCodec<TAnswer> Answer)
 {
-    /// <summary>A strict JSON codec in this place leaves out optional members that are not set (docs/evolving-a-machine.md).</summary>
+    /// <summary>A strict JSON codec in this place leaves out optional members that are not set (docs/engine/evolving-a-machine.md).</summary>
     public ICommandCodec<TCommand> Command { get; init => field = ForRequests(value); } = ForRequests(Command);
 
     /// <inheritdoc cref="Command"/>

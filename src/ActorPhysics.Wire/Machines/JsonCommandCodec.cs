@@ -7,8 +7,9 @@ using ActorPhysics.Serialization;
 namespace ActorPhysics.Wire.Machines;
 
 /// <summary>
-/// Payloads as JSON in UTF-8 (RFC 8259). A value comes back equal or is refused when it is encoded (docs/serialization.md). The types decide what may be
-/// read: no type names travel, and a hierarchy takes part only through the derived types that it declares itself with <c>JsonDerivedType</c>.
+/// Payloads as JSON in UTF-8 (RFC 8259). A value comes back equal or is refused when it is encoded (docs/reference/serialization.md). The types
+/// decide what may be read: no type names travel, and a hierarchy takes part only through the derived types that it declares itself with
+/// <c>JsonDerivedType</c>.
 /// </summary>
 public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 {

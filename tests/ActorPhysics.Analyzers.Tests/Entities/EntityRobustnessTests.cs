@@ -22,7 +22,7 @@ public sealed class EntityRobustnessTests
     [Fact]
     public void Every_rule_is_a_suggestion_outside_the_category_of_machines_that_the_manual_explains()
     {
-        string page = File.ReadAllText(Path.Combine(Repository.Folder("docs"), "entities-analyzer.md"));
+        string page = File.ReadAllText(Path.Combine(Repository.Folder("docs"), "guide", "entities-analyzer.md"));
         Assert.All(new EntityAnalyzer().SupportedDiagnostics, rule =>
         {
             Assert.Equal(DiagnosticSeverity.Info, rule.DefaultSeverity);
@@ -33,7 +33,7 @@ public sealed class EntityRobustnessTests
 
     [Fact]
     public async Task A_message_names_the_mistake_and_the_remedy() => Assert.Equal(
-        "E cannot take the answer to Charge. Add a method Handle(Answer<Charge, string>) to it (docs/entities-analyzer.md).",
+        "E cannot take the answer to Charge. Add a method Handle(Answer<Charge, string>) to it (docs/guide/entities-analyzer.md).",
         Assert.Single(await AnalyzeAsync(Compile(Handling("""Call("cards", new Charge(1));""")))).GetMessage(CultureInfo.InvariantCulture));
 
     [Fact]

@@ -3,7 +3,7 @@ using ActorPhysics.Akka.Testing;
 
 namespace ActorPhysics.Benchmarks.Causal;
 
-/// <summary>Runs one workload on a causal space and then on Akka.DistributedData, and prints a row for each (docs/crdts.md).</summary>
+/// <summary>Runs one workload on a causal space and then on Akka.DistributedData, and prints a row for each (docs/engine/crdts.md).</summary>
 /// <param name="patience">The limit of each phase. A figure that it cuts short is marked.</param>
 internal sealed class CausalComparison(int keys, TimeSpan patience)
 {

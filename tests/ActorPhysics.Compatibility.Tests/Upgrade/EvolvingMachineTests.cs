@@ -13,7 +13,10 @@ using static ActorPhysics.Compatibility.Tests.Upgrade.SecondRelease;
 
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
-/// <summary>Each row of the table in docs/evolving-a-machine.md has a group, which is used under an old and a new leader while three processes are replaced.</summary>
+/// <summary>
+/// Each row of the table in docs/engine/evolving-a-machine.md has a group, which is used under an old and a new leader while three processes are
+/// replaced.
+/// </summary>
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EvolvingMachineTests(ITestOutputHelper output) : IDisposable
 {

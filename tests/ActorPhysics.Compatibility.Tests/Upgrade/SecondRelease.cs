@@ -4,7 +4,7 @@ using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
-/// <summary><see cref="FirstRelease"/> with every change of docs/evolving-a-machine.md, each made as that page says.</summary>
+/// <summary><see cref="FirstRelease"/> with every change of docs/engine/evolving-a-machine.md, each made as that page says.</summary>
 internal static class SecondRelease
 {
     public const long Fee = 2;

@@ -32,7 +32,7 @@ public sealed record Dog(string Name, int Tricks) : Animal(Name);
 
 public readonly record struct Point(int X, int Y);
 
-/// <summary>Awkward values of each type in the table "What comes back" of docs/serialization.md.</summary>
+/// <summary>Awkward values of each type in the table "What comes back" of docs/reference/serialization.md.</summary>
 internal static class ListedValues
 {
     private const string HalfPair = "a\ud800";

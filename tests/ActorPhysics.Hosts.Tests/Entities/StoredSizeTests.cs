@@ -3,7 +3,7 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
-/// <summary>Holds the sizes that docs/limits.md gives for planning. Ids and keys are GUIDs, and messages are empty.</summary>
+/// <summary>Holds the sizes that docs/reference/limits.md gives for planning. Ids and keys are GUIDs, and messages are empty.</summary>
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class StoredSizeTests : IAsyncLifetime
 {

@@ -7,7 +7,7 @@ public sealed record Deposit(string Account, long Cents);
 public sealed record AskBalance(string Account);
 public sealed record Balance(long Cents);
 
-/// <summary>Replaces the template's machine, to add shards and transactions as docs/writing-a-machine.md does.</summary>
+/// <summary>Replaces the template's machine, to add shards and transactions as docs/engine/writing-a-machine.md does.</summary>
 public sealed class Bank : StateMachine<Deposit, Balance, AskBalance, Balance>,
     IPartitioned<Deposit, AskBalance>, ITransactional<Deposit, Balance, AskBalance, Balance>
 {

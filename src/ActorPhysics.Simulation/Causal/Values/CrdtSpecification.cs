@@ -4,7 +4,8 @@ using ActorPhysics.Protocol.Crdts;
 namespace ActorPhysics.Simulation.Causal.Values;
 
 /// <summary>
-/// The values that docs/crdts.md promises, as a function of the visible updates and their happened-before order (Burckhardt et al., POPL 2014).
+/// The values that docs/engine/crdts.md promises, as a function of the visible updates and their happened-before order (Burckhardt et al., POPL
+/// 2014).
 /// It keeps no state per value and shares no code with the store.
 /// </summary>
 /// <param name="visible">The updates of each origin are in their order.</param>

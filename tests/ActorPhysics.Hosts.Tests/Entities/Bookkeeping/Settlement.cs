@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
-/// <summary>Settles what erasures have left among the dead letters, as docs/entities-erasure.md tells an operator to.</summary>
+/// <summary>Settles what erasures have left among the dead letters, as docs/guide/entities-erasure.md tells an operator to.</summary>
 internal sealed class Settlement(Site site, Clients clients, Inspector inspector)
 {
     private const string Erasures = "$erasures";
