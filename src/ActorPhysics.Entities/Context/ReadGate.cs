@@ -32,6 +32,8 @@ internal sealed class ReadGate
     /// <exception cref="RefusedException">The caller may not read the entity.</exception>
     public async ValueTask RequireAsync(ByteString key, CancellationToken cancellation)
     {
+        // The reader of a collection may have been made outside the handler that uses it.
+        Flow.Current?.HasUsedClient = true;
         if (!await AllowsAsync(key, cancellation).ConfigureAwait(false))
         {
             throw new RefusedException($"This caller may not read '{key.ToStringUtf8()}'.") { IsReply = true, IsFromFilter = true };
