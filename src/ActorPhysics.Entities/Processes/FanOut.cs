@@ -221,6 +221,10 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
             item.Identity = IdentityOf($"about {subject}\0{before?.Identity.ToBase64()}");
             store.Requests.Set(key, item);
         }
+        else if (row.Started == 0 && context is { Source.MayRepeat: true, Logger: { } logger })
+        {
+            SubjectWarnings.RepeatsFanOut(logger, context.Type.Name, context.Id);
+        }
 
         for (int attempt = 0; item.Tag == 0 || Find(item.Tag) is not null; attempt++)
         {

@@ -30,6 +30,12 @@ internal sealed partial class SubjectWarnings
 
     [LoggerMessage(
         Level = LogLevel.Warning,
+        Message = "{Type}/{Id} may have begun these calls or children before a restore or put-back, and their idempotency keys follow from their "
+            + "places. If its list was another one then, compare them with the providers' records. Let the requests implement IHasSubject")]
+    public static partial void RepeatsFanOut(ILogger logger, string type, string id);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
         Message = "A handler of '{Type}' makes several calls to '{Destination}' ({Request}) whose idempotency keys follow from their order. A "
             + "restore cannot tell which had which key, and holds them if they differ. Let the request implement IHasSubject")]
     private static partial void KeysFollowOrder(ILogger logger, string type, string destination, string request);

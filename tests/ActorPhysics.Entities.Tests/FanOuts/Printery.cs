@@ -1,6 +1,7 @@
 using System.Text.Json;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Runtime;
@@ -39,6 +40,8 @@ internal sealed class Printery
     public List<OwedItem> Calls { get; } = [];
 
     public List<string> DeadLetters { get; } = [];
+
+    public LogLines Log { get; } = [];
 
     /// <summary>The name of the messages that become dead letters without being handled.</summary>
     public string? GivesUp { get; set; }
@@ -201,6 +204,7 @@ internal sealed class Printery
 
         var services = new HandlerServices(Application: null, TimeProvider.System)
         {
+            Flows = new FlowHost(Log),
             Source = new(Shard.State.MachineVersion, origin, id),
             Cause = id is null ? HandlerCause.Client : HandlerCause.Message,
             WaitEnds = StepsFeature.Read(Tables, call.Key),
