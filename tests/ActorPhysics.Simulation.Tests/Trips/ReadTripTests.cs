@@ -99,7 +99,7 @@ public sealed class ReadTripTests
     public void A_handler_that_reads_the_time_sees_each_change_that_saw_an_earlier_time(string twist, int beans) => Play((world, jar) =>
     {
         world.Settle();
-        world.Begin(() => world.ClientOf(1).Get<Jar>(_id).AskAsync(new AddBean()), node: 1);
+        _ = world.Begin(() => world.ClientOf(1).Get<Jar>(_id).AskAsync(new AddBean()), node: 1);
 
         Assert.Equal(beans, world.Await(() => jar.AskAsync(new CountBeans(Enum.Parse<Twist>(twist)))));
     });
