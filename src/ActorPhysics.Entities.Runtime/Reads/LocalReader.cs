@@ -13,7 +13,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>Chooses the reads of one caller that go straight to a replica's loop on this node. Thread-safe.</summary>
 internal sealed class LocalReader(EntityRuntime runtime, EntityCaller caller) : ILocalReader
 {
-    private readonly ConcurrentDictionary<Handler, ReadPredictor> _predictors = [];
+    private readonly ConcurrentDictionary<Handler, ReadPredictor?> _predictors = [];
     private readonly LocalReadWaiter _waiter = new(caller);
 
     public EntityRuntime Runtime => runtime;
@@ -28,7 +28,7 @@ internal sealed class LocalReader(EntityRuntime runtime, EntityCaller caller) : 
 
         // A handler without a reply is called for its effects.
         return runtime.Types.Find(call.Key.Span) is { HasCode: true } type && type.FindHandler(call.Message.Name) is { Reply: not null } handler
-            ? _predictors.GetOrAdd(handler, static (_, owner) => new ReadPredictor(owner), type)
+            ? _predictors.GetOrAdd(handler, CreatePredictor, type)
             : null;
     }
 
@@ -47,6 +47,10 @@ internal sealed class LocalReader(EntityRuntime runtime, EntityCaller caller) : 
 
     public ValueTask<byte[]?> TryPeekAsync(EntityRequest query, TimeSpan timeout, CancellationToken cancellation) =>
         ReaderOf(_waiter.OwnerOf(query.Key)) is { } shard ? _waiter.RunAsync(new LocalPeek(caller, shard, query), timeout, cancellation) : default;
+
+    /// <summary>Null for a handler that always runs on the leader.</summary>
+    private static ReadPredictor? CreatePredictor(Handler handler, EntityType type) =>
+        handler.Method is { } method && !UnwatchedClocks.MayBeReadBy(type.Class, method) ? new ReadPredictor(type) : null;
 
     private ShardReader? ReaderOf(GroupId group) => _waiter.HasRoom && runtime.Readers.Find(group) is { } shard && shard.Lag.Admits() ? shard : null;
 

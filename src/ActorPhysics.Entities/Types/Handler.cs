@@ -27,7 +27,7 @@ internal sealed class Handler
             throw new NotSupportedException($"{method} must have one parameter, of a concrete type. A handler is not cancelled, so it takes no token.");
         }
 
-        (Message, _invoker) = (message, MethodInvoker.Create(method));
+        (Message, Method, _invoker) = (message, method, MethodInvoker.Create(method));
         Type? generic = message.IsGenericType ? message.GetGenericTypeDefinition() : null;
         bool isAnswer = generic == typeof(Answer<,>) || generic == typeof(Answers<,>) || generic == typeof(LateAnswer<,>);
         Type request = isAnswer ? message.GenericTypeArguments[0] : message;
@@ -83,6 +83,8 @@ internal sealed class Handler
 
     /// <summary>Travels with each message, and is stored with timers.</summary>
     public string Name { get; init; }
+
+    public MethodInfo? Method { get; }
 
     public bool HasMethod => _invoker is not null;
 

@@ -1,0 +1,19 @@
+using System.Reflection;
+using ActorPhysics.Serialization;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Finds the handlers that may read the time elsewhere than from <c>Now</c> or a <see cref="WatchedClock"/>.</summary>
+internal static class UnwatchedClocks
+{
+    public static bool MayBeReadBy(Type entity, MethodInfo handler) =>
+        entity.GetConstructors().SelectMany(each => each.GetParameters()).Any(IsOtherClock) || ClockSearch.MayReadClock(entity, handler, IsRuntime);
+
+    private static bool IsOtherClock(ParameterInfo service) => service.ParameterType.IsSubclassOf(typeof(TimeProvider))
+        || (service.ParameterType == typeof(TimeProvider) && service.IsDefined(typeof(FromKeyedServicesAttribute)));
+
+    /// <summary>The simulator's probes read the true time, but only for their judge.</summary>
+    private static bool IsRuntime(Assembly assembly) =>
+        assembly.GetName().Name is "ActorPhysics.Entities" or "ActorPhysics.Contracts" or "ActorPhysics.Simulation";
+}
