@@ -97,7 +97,9 @@ internal sealed class ReplicaReplacer(NodeId self, IEventLoop loop, INodeRequest
     {
         GroupConfiguration configuration = leader.Configurations.Newest;
         var order = new HostReplicaOperation(ProposeId(configuration, member), replicas.CharterOf(leader.Group), configuration.Incarnation);
-        var operation = new ReplaceReplicaOperation(order, member.Replica, configuration.HighestReplica, IsFounder: configuration.Epoch == ConfigEpoch.Founding);
+        bool isFounder = configuration.Epoch == ConfigEpoch.Founding
+            || (order.Charter is { } charter && RestoredConfig.NeedsLateFounders(charter, configuration, leader.SilentPeers));
+        var operation = new ReplaceReplicaOperation(order, member.Replica, configuration.HighestReplica, isFounder);
         round.UnderWay++;
         requests.Ask(
             member.Node, leader.Group, RequestKind.ReplaceLostReplica, ProtoEncoding.ToArray<ReplaceReplicaOperation, ReplaceReplicaOperation>(operation),

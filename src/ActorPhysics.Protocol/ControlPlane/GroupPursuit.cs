@@ -176,10 +176,15 @@ internal sealed class GroupPursuit(ControlDesk desk)
 
     /// <summary>
     /// A missing founder's node may have lost its disk. After a change of members, a founder that starts anew may know none of those that could show it that.
-    /// A leader replaces it under a new id instead.
+    /// A leader replaces it under a new id instead, if it can commit that.
     /// </summary>
-    private bool IsLeftToLeader(GroupRecord group) =>
-        desk.SightOf(group.Group) is { } sight && (group.Configuration.Epoch != ConfigEpoch.Founding || sight.Report.Configuration.Epoch != ConfigEpoch.Founding);
+    private bool IsLeftToLeader(GroupRecord group) => desk.SightOf(group.Group) is { } sight
+        && (group.Configuration.Epoch != ConfigEpoch.Founding || sight.Report.Configuration.Epoch != ConfigEpoch.Founding)
+        && !RestoredConfig.NeedsLateFounders(group.Charter, sight.Report.Configuration, MissingMembersOf(group));
+
+    private IEnumerable<ReplicaId> MissingMembersOf(GroupRecord group) => group.Configuration.Members
+        .Where(member => !desk.IsPresent(member.Node) || _missing.ContainsKey((group.Group, member.Node)))
+        .Select(member => member.Replica);
 
     /// <summary>
     /// After a change of members or a restore, a group without a leader gets a founder back under its old id only if the founder knows every member, or one

@@ -18,6 +18,18 @@ internal static class RestoredConfig
     /// <summary>A restore raises a group's config epoch to its generation, a time in milliseconds. No changes of members get that far.</summary>
     public static bool IsFromBackup(GroupRecord group) => group.Configuration.Epoch.Value > uint.MaxValue;
 
+    /// <summary>
+    /// Whether the others can elect a leader, but cannot commit a replacement of the missing members. Those then keep their ids. That is safe while
+    /// all members are founders, because each knows everyone who could show it a loss.
+    /// </summary>
+    public static bool NeedsLateFounders(GroupCharter charter, GroupConfiguration configuration, IEnumerable<ReplicaId> missing)
+    {
+        QuorumSystem quorums = configuration.Quorums;
+        MemberSet others = quorums.SetOf([.. quorums.Members.Except(missing)]);
+        return quorums.IsElectionQuorum(others) && !quorums.IsCommitQuorum(others)
+            && configuration.Members.All(member => charter.Founding.Find(member.Replica) is not null);
+    }
+
     /// <summary>The names of the spaces of all kinds.</summary>
     public static IEnumerable<string> SpacesOf(ConfigState state) => state.Spaces.Keys.Concat(state.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => space.Name));
 

@@ -71,6 +71,9 @@ public sealed record SpacePlan(
     /// <summary>How many backups an operator begins under faults. Above 0, one more follows the healing, and one is restored. Needs a space that comes from the settings.</summary>
     internal int Backups { get; init; }
 
+    /// <summary>How long after the others the third node of a restored cluster starts. If set, no node crashes there.</summary>
+    internal TimeSpan? RestoredNodeDelay { get; init; }
+
     /// <summary>Whether continuous backup runs, and a random restore point is tried. It excludes <see cref="Backups"/>.</summary>
     internal bool HasArchive { get; init; }
 

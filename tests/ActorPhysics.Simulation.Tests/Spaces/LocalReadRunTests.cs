@@ -18,24 +18,28 @@ public sealed class LocalReadRunTests
     [InlineData("all elect")]
     [InlineData("primary")]
     [InlineData("witness")]
+    [InlineData("zones")]
     public void Reads_on_followers_are_linearizable(string quorums)
     {
         int served = 0;
         for (ulong seed = 1; seed <= 4; seed++)
         {
-            // A simulated restore can leave a replica out of service, and a group that needs all its members then never commits.
-            SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new ProbeWorkload(run, random) { MayRestore = quorums != "all commit" });
-            plan = quorums switch
-            {
-                "all commit" => plan with { Quorums = new FlexibleShape(ElectionSize: 2, CommitSize: 3) },
-                "all elect" => plan with { Quorums = new FlexibleShape(ElectionSize: 3, CommitSize: 2) },
-                "primary" => plan with { MinInSync = 2 },
-                _ => plan with { Replicas = 2, Witnesses = 1 },
-            };
-            served += Count(plan, "FollowerCallServed");
+            served += Count(Draw(seed, quorums), "FollowerCallServed");
         }
 
         Assert.NotEqual(0, served);
+    }
+
+    [Theory]
+    [InlineData("all commit")]
+    [InlineData("all in sync")]
+    [InlineData("zones")]
+    public void A_restored_group_that_needs_all_its_members_takes_in_a_late_node(string quorums)
+    {
+        IEnumerable<SpacePlan> plans = Enumerable.Range(1, 20)
+            .Select(seed => Draw((ulong)seed, quorums) with { RestoredNodeDelay = TimeSpan.FromSeconds(5) });
+
+        Assert.Contains(plans, plan => Count(plan, "Restored") > 0);
     }
 
     [Fact]
@@ -46,6 +50,20 @@ public sealed class LocalReadRunTests
             .Select(plan => plan with { Entities = run => new ProbeWorkload(run, SeededRandom.For(plan.World.Seed, Purpose)) });
 
         Assert.Contains(true, plans.Take(8).Select(plan => Count(plan, "FollowerCallServedInLaterBuild") > 0));
+    }
+
+    private static SpacePlan Draw(ulong seed, string quorums)
+    {
+        SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new ProbeWorkload(run, random));
+        return quorums switch
+        {
+            "all commit" => plan with { Quorums = new FlexibleShape(ElectionSize: 2, CommitSize: 3) },
+            "all elect" => plan with { Quorums = new FlexibleShape(ElectionSize: 3, CommitSize: 2) },
+            "zones" => plan with { Quorums = new FailureDomainShape(ElectionDomains: 2, CommitDomains: 3) },
+            "primary" => plan with { MinInSync = 2 },
+            "all in sync" => plan with { MinInSync = 3 },
+            _ => plan with { Replicas = 2, Witnesses = 1 },
+        };
     }
 
     private static int Count(SpacePlan plan, string mark)

@@ -17,8 +17,8 @@ using ActorPhysics.Wire.Backup;
 namespace ActorPhysics.Simulation.Spaces.Backups;
 
 /// <summary>
-/// Fresh machines that start from a backup when the run is over. The only fault is the crash of one node during its first start. The groups have no monitors,
-/// because those follow a log from its first entry.
+/// Fresh machines that start from a backup when the run is over. The only fault is that one node starts late, or crashes during its first start.
+/// The groups have no monitors, because those follow a log from its first entry.
 /// </summary>
 internal sealed class RestoredCluster : IClusterRun, IDisposable
 {
@@ -121,6 +121,16 @@ internal sealed class RestoredCluster : IClusterRun, IDisposable
 
     private void Start()
     {
+        if (_run.Plan.RestoredNodeDelay is { } delay)
+        {
+            foreach (SimulatedNode node in _cluster.Nodes)
+            {
+                _events.Plan(node.Index == MinNodes - 1 ? Now + delay : Now, () => node.Start(ProcessVersion.Same));
+            }
+
+            return;
+        }
+
         SimulatedNode victim = _cluster.Nodes[_random.Below(Nodes)];
         switch (_random.Below(3))
         {

@@ -41,9 +41,6 @@ internal sealed class ProbeWorkload : EntityWorkload
 
     public override StateMachineRegistry NextMachines => field ??= AsNextBuild(StateMachineRegistry.WithBuiltIns().AddEntity<NextProbe>(Probe.Name));
 
-    /// <summary>Whether the seed may also take a backup and restore it.</summary>
-    public bool MayRestore { get; init; } = true;
-
     public override IServiceProvider Services => _history;
 
     public override EffectDeliverers Effects { get; }
@@ -67,7 +64,7 @@ internal sealed class ProbeWorkload : EntityWorkload
         }
 
         // The backup of a Byzantine group is not simulated.
-        if (Random.OneIn(4) && !Run.Plan.HasByzantineGroup && MayRestore)
+        if (Random.OneIn(4) && !Run.Plan.HasByzantineGroup)
         {
             Spawn(Clients[0], _backup = BackUpAsync(Random.Between(phase / 2, phase)));
         }
