@@ -43,7 +43,11 @@ internal sealed record ProbeCall(int Operation, int Step, ProbeAction Action) : 
 
 internal sealed record ProbeTimer(int Setter, string Name);
 
-internal sealed record ProbeMessage(int Sender, int Index);
+/// <summary>Without a subject, a restore would hold the calls that follow from it for an operator.</summary>
+internal sealed record ProbeMessage(int Sender, int Index) : IHasSubject
+{
+    string IHasSubject.Subject => $"{Index}";
+}
 
 /// <summary>A call to the simulated service, which answers with the negated number or refuses.</summary>
 internal sealed record ProbeRequest(int Sender) : IRequest<int>
