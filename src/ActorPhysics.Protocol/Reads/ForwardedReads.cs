@@ -113,7 +113,8 @@ internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
     /// <summary>Makes this, new in a fork, what <paramref name="other"/> is.</summary>
     public void CopyFrom(ForwardedReads other)
     {
-        _asked.AddRange(other._asked.Select(question => question with { Reads = [.. question.Reads] }));
+        // The reads of a question never change once it is asked.
+        _asked.AddRange(other._asked);
         _next = [.. other._next];
     }
 

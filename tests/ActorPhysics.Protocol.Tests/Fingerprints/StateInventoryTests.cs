@@ -121,7 +121,7 @@ public sealed class StateInventoryTests
         "Boundaries._at",
         "CandidateRole._granted", "CandidateRole._ownVote", "CandidateRole._ownVoteCounted", "CandidateRole._refused",
         "FollowerRole._asleep", "FollowerRole._electionDue", "FollowerRole._reads", "FollowerRole._waitsInTurn",
-        "ForwardedReads._asked", "ForwardedReads._askedAt", "ForwardedReads._next", "ForwardedReads._token",
+        "ForwardedReads._asked", "ForwardedReads._next",
         "Gateway._marks",
         "ClaimantRole._promise", "ClaimantRole._request", "ClaimantRole.handOverEnds", "ClaimantRole.suspect", "LeaderRole._inSync",
         "PreClaimantRole._assignment", "PreClaimantRole._granted", "PreClaimantRole._refused", "PreClaimantRole._request",
