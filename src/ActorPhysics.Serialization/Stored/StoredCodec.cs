@@ -30,12 +30,12 @@ public abstract class StoredCodec
     public const int MaxValueBytes = 256 * 1024;
 
     private readonly Lazy<StateGraph?> _graph;
-    private readonly Lazy<string?> _memberProblem;
+    private readonly Lazy<string?> _problem;
 
     protected StoredCodec(Type type, JsonRole role)
     {
         _graph = new(() => StateGraph.For(this));
-        _memberProblem = new(FindMemberProblem, LazyThreadSafetyMode.PublicationOnly);
+        _problem = new(() => FindMemberProblem() ?? FindStepProblem(), LazyThreadSafetyMode.PublicationOnly);
         Type = type;
         Role = role;
         Types = role == JsonRole.Request ? StoredTypes.Strict : StoredTypes.Lenient;
@@ -58,10 +58,7 @@ public abstract class StoredCodec
 
     /// <summary>The member that cannot round-trip, with the remedy; null if there is none.</summary>
     /// <exception cref="NotSupportedException">A migration step is declared wrongly.</exception>
-    public string? Problem => _memberProblem.Value ?? Layout.Reach
-        .Where(each => MigrationSteps.Of(each.Shape.Type).Latest > 0 && Types.Of(each.Shape.Type) is not StoredObject)
-        .Select(each => $"{each.Name} is not stored member by member, so its migration steps would never run. Put them on the type that holds it.")
-        .FirstOrDefault();
+    public string? Problem => _problem.Value;
 
     private string Subject => $"The {Role.ToString().ToLowerInvariant()} {TypeShape.NameOf(Type)}";
 
@@ -158,6 +155,11 @@ public abstract class StoredCodec
 
         string? ProblemOf(Type type) => Types.Contract.ProblemOf(type) ?? Types.Contract.UntypedMemberOf(type);
     }
+
+    private string? FindStepProblem() => Layout.Reach
+        .Where(each => MigrationSteps.Of(each.Shape.Type).Latest > 0 && Types.Of(each.Shape.Type) is not StoredObject)
+        .Select(each => $"{each.Name} is not stored member by member, so its migration steps would never run. Put them on the type that holds it.")
+        .FirstOrDefault();
 
     /// <summary>An older build then takes a request whose new members are not set.</summary>
     private ByteString WithoutDefaults(ByteString json) =>
