@@ -118,7 +118,7 @@ internal sealed class LocalCall(EntityRuntime runtime, ShardReader shard, Entity
 
         // The leader confirms the state after the handler, so that it was current throughout the handler's other reads.
         // And only its queue keeps a handler from finding a deadline past that an uncommitted change has met.
-        if (hasEffect || _flow.HasUsedClient || _flow.HasReadTime)
+        if (hasEffect || _flow.HasUsedClient || _flow.HasReadTime || Array.Exists(_flow.Filters, UnwatchedClocks.MayBeReadBy))
         {
             predictor.OnNeededLeader();
             reply = null;

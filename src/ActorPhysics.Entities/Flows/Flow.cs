@@ -56,6 +56,9 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Whether its code has read the time of day.</summary>
     public bool HasReadTime { get; set; }
 
+    /// <summary>Those that run around its handler.</summary>
+    public IEntityFilter[] Filters { get; set; } = [];
+
     public ByteString? Entity => entity;
 
     public bool IsSimulated => host.IsSimulated;

@@ -80,6 +80,7 @@ internal sealed class HandlerRun(
 
     private ValueTask FilterAsync(IEntityFilter[] filters, Entity entity)
     {
+        _flow.Filters = filters;
         var invocation = new EntityInvocation(context.Type.Name, context.Id, request, services.Cause == HandlerCause.Client);
         return new FilterChain(filters, invocation, () => HandleAsync(entity)).RunAsync();
     }

@@ -10,12 +10,24 @@ public sealed class ClockSearch
 {
     private const int MaxMembers = 1000;
 
+    // What expires, or comes from another system, depends on the time too.
+    private static readonly string[] TimedLibraries =
+        ["Microsoft.Extensions.Caching", "System.Runtime.Caching", "System.Data", "System.Net.Http", "System.Net.Sockets", "System.IO.File"];
+
+    private static readonly Type[] TimeTypes = [typeof(DateTime), typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly)];
+
     private readonly HashSet<(MemberInfo Member, Use Use)> _seen = [];
     private readonly Queue<(MemberInfo Member, Use Use)> _pending = [];
     private readonly Type _owner;
     private readonly Func<Assembly, bool> _isRuntime;
+    private readonly bool _isFilter;
 
-    private ClockSearch(Type owner, Func<Assembly, bool> isRuntime) => (_owner, _isRuntime) = (owner, isRuntime);
+    private ClockSearch(Type owner, Func<Assembly, bool> isRuntime, bool isFilter)
+    {
+        _owner = owner;
+        _isRuntime = isRuntime;
+        _isFilter = isFilter;
+    }
 
     private enum Use
     {
@@ -33,10 +45,11 @@ public sealed class ClockSearch
 
     /// <param name="owner">Is created for each call. The <see cref="TimeProvider"/> that its constructor takes does not count.</param>
     /// <param name="isRuntime">Selects the assemblies that are not searched, besides those of .NET.</param>
-    public static bool MayReadClock(Type owner, MethodInfo handler, Func<Assembly, bool> isRuntime)
+    /// <param name="isFilter">A filter may call the handler and time it with a <see cref="Stopwatch"/>, but its own provider counts.</param>
+    public static bool MayReadClock(Type owner, MethodInfo handler, Func<Assembly, bool> isRuntime, bool isFilter)
     {
         bool mayRead = true;
-        _ = RoundTrip.Attempt(() => mayRead = new ClockSearch(owner, isRuntime).Search(handler));
+        _ = RoundTrip.Attempt(() => mayRead = new ClockSearch(owner, isRuntime, isFilter).Search(handler));
         return mayRead;
     }
 
@@ -49,7 +62,12 @@ public sealed class ClockSearch
     };
 
     private static bool IsClock(MethodBase method) => method.DeclaringType == typeof(Stopwatch)
-        || method.Name is "get_UtcNow" or "get_Now" or "get_Today" or "get_TickCount" or "get_TickCount64" or "GetTimestamp" or "GetElapsedTime";
+        || method.Name is "get_UtcNow" or "get_Now" or "get_Today" or "get_TickCount" or "get_TickCount64" or "GetTimestamp" or "GetElapsedTime"
+        || Array.Exists(TimedLibraries, name => method.DeclaringType!.FullName?.StartsWith(name, StringComparison.Ordinal) == true);
+
+    /// <summary>A factory, which the search cannot find, may pass the present time to such a service.</summary>
+    private static bool HoldsTime(Type service) => TypeShape.Lineage(service).SelectMany(each => each.GetFields(TypeShape.Declared))
+        .Any(field => TimeTypes.Contains(Nullable.GetUnderlyingType(field.FieldType) ?? field.FieldType));
 
     private static bool IsFramework(Type type) =>
         TypeShape.IsBaseLibrary(type) || type.Namespace?.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal) == true;
@@ -69,6 +87,11 @@ public sealed class ClockSearch
         AddTypesIn(handler.ReturnType, Use.Serialized);
         while (_seen.Count <= MaxMembers && _pending.TryDequeue(out (MemberInfo Member, Use Use) next))
         {
+            if (next is (Type service, Use.Injected) && (_isFilter || service != _owner) && HoldsTime(service))
+            {
+                return true;
+            }
+
             if (next.Member is Type type)
             {
                 AddCodeOf(type, next.Use);
@@ -114,7 +137,8 @@ public sealed class ClockSearch
     {
         null => instruction.Code == OpCodes.Calli,
         FieldInfo when instruction.Code == OpCodes.Stfld => false,
-        FieldInfo { IsStatic: false } field when field.FieldType == typeof(TimeProvider) && _owner.IsAssignableTo(field.DeclaringType) => false,
+        FieldInfo { IsStatic: false } field when field.FieldType == typeof(TimeProvider) && _owner.IsAssignableTo(field.DeclaringType) => _isFilter,
+        MethodBase method when _isFilter && (method.DeclaringType == typeof(Stopwatch) || method.DeclaringType == typeof(Func<ValueTask>)) => false,
         var member when typeof(TimeProvider).IsAssignableFrom(ValueTypeOf(member)) => true,
 
         // .NET may invoke a stored delegate. The compiler's own classes hold only those whose origin the search has seen.

@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using ActorPhysics.Entities;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Simulation.Tests.Trips;
 
@@ -24,6 +26,7 @@ public sealed class ClockReadTests
     [InlineData(typeof(ByOverride))]
     [InlineData(typeof(ByDelegate))]
     [InlineData(typeof(ByToString))]
+    [InlineData(typeof(ByOtherSystem))]
     public void A_handler_that_may_read_a_clock_waits_for_an_earlier_bid(Type request) =>
         Assert.Equal(2, Ask<Auction, int>((IRequest<int>)Activator.CreateInstance(request)!));
 
@@ -34,16 +37,27 @@ public sealed class ClockReadTests
     public void A_clock_in_the_constructor_of_a_service_counts() => Assert.Equal(2, Ask<ServedAuction, Standing>(new Summarize()).Bids);
 
     [Fact]
+    public void A_time_that_a_factory_may_give_to_a_service_counts() => Assert.Equal(2, Ask<ToldAuction, Standing>(new Summarize()).Bids);
+
+    [Fact]
     public void A_clock_in_a_property_of_the_reply_counts() => Assert.Equal(2, Ask<Auction, AuctionState[]>(new ByReply())[0].Bids.Count);
 
     [Fact]
     public void A_handler_without_a_clock_stays_local_beside_those_with_one() => Assert.Equal(1, Ask<Auction, Standing>(new Summarize()).Bids);
 
-    private static TReply Ask<TAuction, TReply>(IRequest<TReply> request)
+    [Fact]
+    public void A_clock_in_a_filter_counts() =>
+        Assert.Equal(2, Ask<Auction, Standing>(new Summarize(), new OneFilter(new SealedBidsFilter(TimeProvider.System))).Bids);
+
+    [Fact]
+    public void A_filter_with_only_a_stopwatch_stays_local() =>
+        Assert.Equal(1, Ask<Auction, Standing>(new Summarize(), new OneFilter(new TenantFilter())).Bids);
+
+    private static TReply Ask<TAuction, TReply>(IRequest<TReply> request, IServiceProvider? services = null)
         where TAuction : Auction
     {
         TReply? reply = default;
-        TripWorld.Play(machines => machines.AddEntity<TAuction>(Name), world =>
+        TripWorld.Play(machines => machines.AddEntity<TAuction>(Name), services: services, plot: world =>
         {
             string id = world.NewId(Name, shard: 1);
             world.Await(BidAsync, node: 1);
@@ -89,6 +103,8 @@ public sealed class ClockReadTests
 
     internal sealed record ByToString : IRequest<int>;
 
+    internal sealed record ByOtherSystem : IRequest<int>;
+
     internal sealed record ByReply : IRequest<AuctionState[]>;
 
     internal sealed class AuctionState
@@ -110,6 +126,36 @@ public sealed class ClockReadTests
         public override bool IsOver() => HasPassed();
 
         public bool HasPassed() => clock.GetUtcNow() > DateTimeOffset.UnixEpoch;
+    }
+
+    internal sealed class OneFilter(IEntityFilter filter) : IServiceProvider, IServiceProviderIsService
+    {
+        public bool IsService(Type serviceType) => serviceType == typeof(IEntityFilter);
+
+        public object? GetService(Type serviceType) => Array.Find<object>([this, new[] { filter }], serviceType.IsInstanceOfType);
+    }
+
+    internal sealed class SealedBidsFilter(TimeProvider clock) : IEntityFilter
+    {
+        public ValueTask InvokeAsync(EntityInvocation invocation, Func<ValueTask> handle) =>
+            clock.GetUtcNow() > DateTimeOffset.UnixEpoch ? handle() : throw new RefusedException("The bids are still sealed.");
+    }
+
+    internal sealed class TenantFilter : IEntityFilter
+    {
+        public TimeSpan Spent { get; private set; }
+
+        public async ValueTask InvokeAsync(EntityInvocation invocation, Func<ValueTask> handle)
+        {
+            if (!invocation.Id.StartsWith(RequestValues.Get("tenant") ?? "", StringComparison.Ordinal))
+            {
+                throw new RefusedException("That belongs to another tenant.");
+            }
+
+            long began = Stopwatch.GetTimestamp();
+            await handle();
+            Spent += Stopwatch.GetElapsedTime(began);
+        }
     }
 
     internal sealed class Banner
@@ -162,6 +208,8 @@ public sealed class ClockReadTests
 
         public int Handle(ByToString _) => BidsIf($"{new Banner()}" == "over");
 
+        public int Handle(ByOtherSystem _) => BidsIf(!File.Exists("auction-is-open"));
+
         public AuctionState[] Handle(ByReply _) => [State];
 
         private static IEnumerable<(T Value, DateTime At)> Stamp<T>(T value)
@@ -175,6 +223,13 @@ public sealed class ClockReadTests
     internal sealed class StampedAuction : Auction
     {
         public DateTime Began { get; } = DateTime.UtcNow;
+    }
+
+    internal sealed record ToldTime(DateTimeOffset Now);
+
+    internal sealed class ToldAuction(ToldTime? time = null) : Auction
+    {
+        public DateTimeOffset? Began => time?.Now;
     }
 
     internal sealed class ServedAuction(RequestTime? time = null) : Auction

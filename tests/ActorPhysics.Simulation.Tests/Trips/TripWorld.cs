@@ -43,11 +43,15 @@ internal sealed class TripWorld(StagedWorld stage)
 
     /// <param name="effects">Stand-ins for other systems, which are reached in no time.</param>
     public static void Play(
-        Action<StateMachineRegistry> register, Action<TripWorld> plot, EffectDeliverers? effects = null, Func<SpacePlan, SpacePlan>? adjust = null)
+        Action<StateMachineRegistry> register,
+        Action<TripWorld> plot,
+        EffectDeliverers? effects = null,
+        Func<SpacePlan, SpacePlan>? adjust = null,
+        IServiceProvider? services = null)
     {
         StateMachineRegistry machines = StateMachineRegistry.WithBuiltIns();
         register(machines);
-        SpacePlan plan = NewPlan() with { Entities = run => new Application(run, machines, effects ?? new EffectDeliverers()) };
+        SpacePlan plan = NewPlan() with { Entities = run => new Application(run, machines, effects ?? new EffectDeliverers(), services) };
         var world = new TripWorld(new StagedWorld(new SpaceRun(adjust?.Invoke(plan) ?? plan, trace: null)));
         using SimulatedCluster cluster = world.Run.Cluster;
         cluster.Events.RunIsolated(() =>
@@ -156,12 +160,12 @@ internal sealed class TripWorld(StagedWorld stage)
         stage.Pass(TimeSpan.FromSeconds(1));
     }
 
-    private sealed class Application(SpaceRun run, StateMachineRegistry machines, EffectDeliverers effects)
+    private sealed class Application(SpaceRun run, StateMachineRegistry machines, EffectDeliverers effects, IServiceProvider? services)
         : EntityWorkload(run, SeededRandom.For(1, 1))
     {
         public override StateMachineRegistry Machines => machines;
 
-        public override IServiceProvider? Services => null;
+        public override IServiceProvider? Services => services;
 
         public override EffectDeliverers Effects => effects;
 
