@@ -52,9 +52,28 @@ public sealed class LocalReadRunTests
         Assert.Contains(true, plans.Take(8).Select(plan => Count(plan, "FollowerCallServedInLaterBuild") > 0));
     }
 
-    private static SpacePlan Draw(ulong seed, string quorums)
+    /// <summary>These quorums promise nothing while a member is lost for good, so the world's faults all end.</summary>
+    [Theory]
+    [InlineData("all commit")]
+    [InlineData("all elect")]
+    [InlineData("primary")]
+    [InlineData("witness")]
+    [InlineData("zones")]
+    public void The_one_world_judges_local_reads_with_each_kind_of_quorum_through_a_deployment(string quorums)
     {
-        SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new ProbeWorkload(run, random));
+        IEnumerable<SpacePlan> plans = Enumerable.Range(1, 1000).Select(seed => WorldSwarm.Draw((ulong)seed))
+            .Where(plan => plan is { Entities: not null, DeploymentAt: not null, MinInSync: 0 })
+            .Where(plan => plan is { BeginsWithOneCopy: false, ChangesReplicaCounts: false })
+            .Select(plan => plan with { Outage = null, Entities = run => new ProbeWorkload(run, SeededRandom.For(plan.World.Seed, Purpose)) });
+
+        Assert.NotEqual(0, plans.Take(3).Sum(plan => Count(With(plan, quorums), "FollowerCallServed")));
+    }
+
+    private static SpacePlan Draw(ulong seed, string quorums) =>
+        With(EntitySwarm.Draw(seed, (run, random) => new ProbeWorkload(run, random)), quorums);
+
+    private static SpacePlan With(SpacePlan plan, string quorums)
+    {
         return quorums switch
         {
             "all commit" => plan with { Quorums = new FlexibleShape(ElectionSize: 2, CommitSize: 3) },
