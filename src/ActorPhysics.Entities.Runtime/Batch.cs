@@ -273,7 +273,7 @@ internal sealed class Batch(
             return new Outcome { Reply = new CallReply(), Steering = call.Repair.Steering };
         }
 
-        (Outcome outcome, StoredState after) = new StateRepair(runtime.Types, call, Marks).ApplyTo(State, version);
+        (Outcome outcome, StoredState after) = new StateRepair(runtime.Types, call, Marks, machineVersion).ApplyTo(State, version);
         if (call.Repair is { IsDryRun: false, WantsPlan: false })
         {
             if (outcome.HasEffect())

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -14,7 +15,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// Turns an operator's put or delete into an outcome, in place of a handler. The present state may be unreadable.
 /// The outcome is committed like any other, so indexes, unique values and watches follow.
 /// </summary>
-internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks)
+internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks, int machineVersion)
 {
     private Repair Repair => call.Repair;
 
@@ -53,6 +54,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack);
         }
 
+        if (outcome.PutBack is not null && version != 0)
+        {
+            outcome.PutBack = ImportedWork.WithOwnUpgrade(outcome.PutBack, Repair.AsOf, marks.Restores);
+        }
+
         if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })
         {
             // A state alone also ends the wait of the entity's messages.
@@ -71,6 +77,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             throw new RefusedException(Names.PutBackOvertaken);
         }
 
+        ImportedWork.RequireSameKeys(Repair.PutBack, machineVersion);
         IReadOnlyDictionary<string, CollectionType> declared = types.Find(call.Key.Span)!.Collections;
         if (Repair.PutBack.Collections.FirstOrDefault(each => declared.GetValueOrDefault(each.Name)?.IsList == !each.IsList) is { } other)
         {

@@ -103,6 +103,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             repair.PutBack = PagedPutBack.HeadOf(line.Contents);
             repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
             repair.SameAtVersion = await ExplainAsync(new ContentsComparison(Caller, line.Key, cancellation).FindSameVersionAsync(line.Contents));
+            await new PagedPutBack(Caller, line.Key, line.Contents).RequireSameKeysAsync(cancellation);
         }
 
         return repair;

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -47,6 +48,16 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
             && contents.Collections.Sum(each => each.CalculateSize()) <= PageBytes;
         Head.Collections.Add(fits ? contents.Collections : []);
         return fits && HasAllTimersInHead;
+    }
+
+    /// <summary>A node sees no timers in a dry run or in pages, and one of release 0.5.0 does not check them.</summary>
+    /// <inheritdoc cref="ImportedWork.RequireSameKeys" path="/exception"/>
+    public async Task RequireSameKeysAsync(CancellationToken cancellation)
+    {
+        if (ImportedWork.IsOfUpgradedShard(contents))
+        {
+            ImportedWork.RequireSameKeys(contents, await ReadMachineVersionAsync(cancellation));
+        }
     }
 
     public async Task StageAsync(CancellationToken cancellation)

@@ -21,6 +21,9 @@ internal sealed class BackupShards(
 {
     private const long MaxBytesInMemory = 64 * 1024 * 1024;
 
+    /// <summary>Gets each shard before the other callbacks get its parts.</summary>
+    public Action<ReplicatedState>? OnLoaded { get; init; }
+
     /// <param name="onlyKey">If it is given, the shards that cannot have this entity are left out.</param>
     /// <exception cref="ArgumentException">The backup holds no entities.</exception>
     public void Read(BackupSections backup, ByteString? onlyKey = null)
@@ -90,6 +93,7 @@ internal sealed class BackupShards(
 
     private void Read(ReplicatedState shard)
     {
+        OnLoaded?.Invoke(shard);
         onShard((EntityMachine)shard.Machine, shard.Outbox);
         ReadMovingKeys(shard);
         foreach (ReadOnlyMemory<byte> command in shard.Transactions?.Prepared.SelectMany(part => part.Commands) ?? [])

@@ -92,7 +92,7 @@ internal sealed class RunPlanner
 
     private static Attempt? FollowerAt(ShardView view, Attempt head, ulong position)
     {
-        if (view.Tables.Find(OwedKeys.Item(head.Lane.Span, position), OwedItem.Parser) is not { } item)
+        if (view.Tables.Find(OwedKeys.Item(head.Lane.Span, position), OwedItem.Parser) is not { HeldAs.IsEmpty: true } item)
         {
             return null;
         }

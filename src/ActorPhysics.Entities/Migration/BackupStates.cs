@@ -43,8 +43,15 @@ internal static class BackupStates
 
         byte[] first = EntityKeys.Row(prefix.Span);
         byte[] end = isWholeKey ? [.. first, 0] : EntityKeys.After(first);
-        new BackupShards(NoteUndecided, (shard, _) => ReadRows(shard, first, end, Pass), (keys, _) => ReadRows(keys, first, end, moving.Add))
-            .Read(backup, onlyKey: isWholeKey ? prefix : null);
+        ExportedHeadStarts headStarts = default;
+        var shards = new BackupShards(
+            NoteUndecided,
+            (shard, _) => ReadRows(shard, first, end, headStarts, Pass),
+            (keys, _) => ReadRows(keys, first, end, headStarts, moving.Add))
+        {
+            OnLoaded = shard => headStarts = new ExportedHeadStarts(shard.MachineVersion, shard.Time),
+        };
+        shards.Read(backup, onlyKey: isWholeKey ? prefix : null);
         foreach (BackupEntity entity in moving.Where(each => !seen.Contains(each.Row.Key)))
         {
             unsettled.Add(entity.Row.Key);
@@ -54,26 +61,26 @@ internal static class BackupStates
         return unsettled;
     }
 
-    private static BackupEntity ReadEntity(EntityTables tables, EntityRow row)
+    private static BackupEntity ReadEntity(EntityTables tables, EntityRow row, ExportedHeadStarts headStarts)
     {
-        var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key), ArrivingTimers.Read(tables, row.Key) } };
+        var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key, headStarts), ArrivingTimers.Read(tables, row.Key) } };
         foreach (CollectionRow stored in row.Collections)
         {
             IEnumerable<Item> items = ItemRows.ReadAll(tables, row.Key, stored);
             contents.Collections.Add(new CollectionEdits { Name = stored.Name, IsList = stored.IsList, Items = { items } });
         }
 
-        bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, contents);
+        bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, headStarts, contents);
         return new BackupEntity(row, contents, awaitsAnswer);
     }
 
-    private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, Action<BackupEntity> onEntity)
+    private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, ExportedHeadStarts headStarts, Action<BackupEntity> onEntity)
     {
         for (StoreCursor cursor = machine.Tables.Store.Scan(first, end); cursor.MoveNext();)
         {
             if (machine.Tables.Rows.ReadAt(cursor) is { Version: not 0 } row)
             {
-                onEntity(ReadEntity(machine.Tables, EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key))));
+                onEntity(ReadEntity(machine.Tables, EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key)), headStarts));
             }
         }
     }

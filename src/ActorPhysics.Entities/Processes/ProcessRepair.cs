@@ -75,6 +75,7 @@ internal static class ProcessRepair
             Due = (ulong)Math.Max(1, due?.ToUnixTimeMilliseconds() ?? 0),
             Cause = EffectIds.Derive(cause ?? EffectIds.OfClock(1, $"{type.Name}/{id}\0{state.StepSince:O}\0{state.StepCount}"), name),
             Token = EffectIds.OwnerOf(key.Span),
+            HeadStartMs = WaitCause.Of(state, key) is { IsLegacy: false } ? HeadStart.PutBackMark : 0,
         };
     }
 

@@ -49,9 +49,7 @@ internal sealed class StepCauses
 
     private bool IsStoredWaitLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
 
-    /// <summary>A cluster that never ran release 0.5.0 marks no work, and knows an import from it only by its wait.</summary>
-    private bool IsNewWaitLegacy =>
-        _context.Source.RepeatsLegacy || (IsStoredWaitLegacy && _context.Source is { MayRepeat: true, Restores.KnowsUpgrade: false });
+    private bool IsNewWaitLegacy => _context.Source.RepeatsLegacy;
 
     /// <summary>Call before the stored wait's step runs, or is put off.</summary>
     public void OnEnded(StoredWait wait)

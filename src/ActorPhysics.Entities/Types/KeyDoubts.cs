@@ -73,7 +73,7 @@ internal static partial class KeyDoubts
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "{Entity} repeats work that may have had other idempotency keys. Its messages are delivered, and any calls that follow from it "
-            + "are held as dead letters")]
+        Message = "{Entity} repeats work that may have had other idempotency keys. Any calls that follow from it are held as dead letters, "
+            + "and so are its messages if it was put back")]
     private static partial void MayDiffer(ILogger logger, string entity);
 }

@@ -69,6 +69,9 @@ internal static class EntityRequests
     /// <summary>From this version on, the attempts of a call can be logged. docs/formats.md lists all that it adds.</summary>
     public const int LongCallsVersion = 14;
 
+    /// <summary>From this version on, a put-back keeps what its export knows about the ids of its work, and holds messages in doubt.</summary>
+    public const int PutBackMarksVersion = 15;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 

@@ -72,7 +72,7 @@ public sealed class PutBackWorkTests
     {
         _shard.Commit(Order, Sending(Call("cards")));
         Run(attemptsBeforeExport);
-        PutBack line = Export();
+        PutBack line = _shard.Export(Order);
         Run(attemptsAfter);
 
         _shard.Commit(Order, new Outcome { PutBack = line });
@@ -85,7 +85,7 @@ public sealed class PutBackWorkTests
     public void A_question_that_comes_back_keeps_its_age_so_that_a_receiver_without_its_receipt_refuses_it()
     {
         _shard.Commit(Order, Sending(new Send(Message("wallet/a")) { WantsAnswer = true }));
-        PutBack line = Export();
+        PutBack line = _shard.Export(Order);
         Run(attempts: 10);
         _shard.Wait(2 * Receipts.KeyLifetimeMs);
 
@@ -117,20 +117,13 @@ public sealed class PutBackWorkTests
         request.Message.StepTag = 1;
         _shard.Commit(Order, Sending(request));
         Run(attempts: 1);
-        PutBack line = Export();
+        PutBack line = _shard.Export(Order);
         Run(attempts: 10);
         _shard.Wait(60_000);
 
         _shard.Commit(Order, new Outcome { PutBack = line });
 
         Assert.Equal([new StepAnswer { Tag = 1, Time = Start }], StepsFeature.Read(_shard.Machine.Tables, Key).Answers);
-    }
-
-    private PutBack Export()
-    {
-        var line = new PutBack();
-        Assert.True(ExportedRequests.TryReadAll(_shard.Machine.Tables, Key, line));
-        return line;
     }
 
     /// <summary>Returns how many answers the entity has handled. Each attempt has a new leader, and an answer takes a second one to settle.</summary>

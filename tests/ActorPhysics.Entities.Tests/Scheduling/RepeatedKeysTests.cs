@@ -198,6 +198,48 @@ public sealed class RepeatedKeysTests
         Assert.Equal((2, 1), CallsOf(restored));
     }
 
+    [Theory]
+    [InlineData(EntityRequests.ProcessVersion, 1)]
+    [InlineData(EntityRequests.PutBackMarksVersion, 0)]
+    public async Task An_imported_timer_repeats_its_key_whichever_release_has_fired_it(int exporter, int held)
+    {
+        var source = new TestShard(exporter);
+        var timer = new TimerRow { Name = "bill", Due = TestShard.Start + 1, Message = Encode(new PayAll("a")) };
+        source.Commit("loan/a", TestShard.Setting(timer));
+        var other = new TestShard(EntityRequests.PutBackMarksVersion, incarnation: 8);
+        other.Wait(HourMs);
+        other.Commit("loan/a", new Outcome { PutBack = source.Export("loan/a") });
+
+        await RunAsync(source, 1);
+        await RunAsync(other, 0);
+
+        Assert.Equal(ChargesOf(source), ChargesOf(other));
+        Assert.Equal((1, held), CallsOf(other));
+    }
+
+    [Theory]
+    [InlineData(EntityRequests.ProcessVersion, 1)]
+    [InlineData(EntityRequests.PutBackMarksVersion, 0)]
+    public async Task A_waiting_state_that_is_put_without_its_delay_repeats_its_key_or_is_held(int exporter, int held)
+    {
+        var source = new TestShard(exporter);
+        Send(source, new Postpone());
+        await RunAsync(source, 0);
+        ByteString state = source.Machine.Tables.RowOf("loan/a"u8).State;
+        var other = new TestShard(EntityRequests.PutBackMarksVersion, incarnation: 8);
+        other.Wait(2 * HourMs);
+        var put = new Outcome { PutBack = ProcessRepair.Complete(_build.Require("loan"), "a", ByteString.Empty, state, given: null) };
+        EntityRequest request = other.RequestOf("loan/a", put);
+        put.State = state;
+        other.Apply(request);
+
+        await RunAsync(source, HourMs);
+        await RunAsync(other, 0);
+
+        Assert.Equal(held == 0, ChargesOf(source).SequenceEqual(ChargesOf(other)));
+        Assert.Equal((1, held), CallsOf(other));
+    }
+
     [Fact]
     public async Task Work_in_doubt_waits_in_a_shard_that_cannot_hold_calls()
     {
@@ -389,6 +431,8 @@ public sealed class RepeatedKeysTests
 
     internal sealed record Open(bool HasDelay);
 
+    internal sealed record Postpone;
+
     internal sealed record Sign;
 
     internal sealed record Confirm;
@@ -443,6 +487,10 @@ public sealed class RepeatedKeysTests
         public void Handle(PayEach each) => each.Invoices.ToList().ForEach(invoice => Call("cards", new Pay($"{invoice}")));
 
         public void Handle(Compare _) => MoveTo(AskBanks);
+
+        public void Handle(Postpone _) => MoveTo(Sleep);
+
+        private Step Sleep() => After(TimeSpan.FromHours(1), then: Charge);
 
         private Step AskBanks() => Call("east", new Quote(), then: Quoted).Or(Call("west", new Quote(), then: Quoted));
 

@@ -18,7 +18,7 @@ public sealed class RepeatedWaitTests
 
     private static readonly ByteString Key = ByteString.CopyFromUtf8(Invoice);
 
-    private TestShard _shard = new(EntityRequests.LongCallsVersion);
+    private TestShard _shard = new(EntityRequests.PutBackMarksVersion);
 
     public RepeatedWaitTests()
     {
@@ -57,6 +57,26 @@ public sealed class RepeatedWaitTests
         Assert.DoesNotContain(_shard.Plan(), attempt => attempt.Item.Queue == OwedQueues.Timers);
         _shard.Wait(MinuteMs / 2);
         Assert.Contains(_shard.Plan(), attempt => attempt.Item.Queue == OwedQueues.Timers);
+    }
+
+    [Fact]
+    public void The_delay_waits_for_as_long_as_the_request_of_its_step_is_held()
+    {
+        _shard.Handle(Assert.Single(Answer(Assert.Single(_shard.Plan()))));
+        _shard.Plan();
+        Commit(Sending(new Send(Call("cards")) { Message = { StepTag = 1 }, HeadStartMs = HeadStart.InDoubt(KeyDoubt.Release) }));
+        GoBack(isPutBack: false);
+        Assert.Empty(_shard.Plan());
+        _shard.Wait(DayMs);
+        Assert.Empty(_shard.Plan());
+
+        _shard.ChangeDead(DeadLetterAction.ForceRequeue);
+        Attempt request = Assert.Single(_shard.Plan());
+        _shard.Wait(MinuteMs / 2);
+        Assert.Empty(_shard.Plan());
+        Answer(request);
+
+        Assert.True(IsAnswerFirst());
     }
 
     [Fact]
@@ -130,8 +150,7 @@ public sealed class RepeatedWaitTests
             return;
         }
 
-        var line = new PutBack { ReplacesTimers = true, Timers = { ExportedTimers.Read(_shard.Machine.Tables, Key) } };
-        Assert.True(ExportedRequests.TryReadAll(_shard.Machine.Tables, Key, line));
+        PutBack line = _shard.Export(Invoice);
         _shard.Handle(Assert.Single(Answer(Assert.Single(_shard.Plan()))), Setting(new TimerRow { Name = StepsFeature.DelayTimer }));
         _shard.Plan();
         _shard.Wait(DayMs);

@@ -94,11 +94,11 @@ internal sealed class TestShard : INodeCapacity
     public void Raise(int version) => Apply(CommandKind.RaiseVersion, BitConverter.GetBytes(version));
 
     /// <summary>A shard that starts from this one's backup.</summary>
-    public TestShard Restore(ulong incarnation)
+    public TestShard Restore(ulong incarnation, ulong generation = 9)
     {
         TestShard restored = Restart();
         restored.State.Incarnation = new GroupIncarnation(incarnation);
-        restored.State.BeginRestored(new ConfigEpoch(9), State.Incarnation);
+        restored.State.BeginRestored(new ConfigEpoch(generation), State.Incarnation);
         return restored;
     }
 
@@ -115,6 +115,16 @@ internal sealed class TestShard : INodeCapacity
         var state = ReplicatedState.Restore(EntityMachine.Definition, bytes, out _);
         state.Incarnation = State.Incarnation;
         return new TestShard(state, Now);
+    }
+
+    /// <summary>The timers and the awaited requests of the entity's line in an export.</summary>
+    public PutBack Export(string entity)
+    {
+        ByteString key = ByteString.CopyFromUtf8(entity);
+        var headStarts = new ExportedHeadStarts(State.MachineVersion, State.Time);
+        var line = new PutBack { ReplacesTimers = true, Timers = { ExportedTimers.Read(Machine.Tables, key, headStarts) } };
+        Assert.True(ExportedRequests.TryReadAll(Machine.Tables, key, headStarts, line));
+        return line;
     }
 
     public EntityRequest RequestOf(string entity, Outcome outcome)

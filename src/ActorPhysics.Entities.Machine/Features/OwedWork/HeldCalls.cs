@@ -8,7 +8,8 @@ namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
 /// A call with a <see cref="KeyDoubt"/> gets no attempt until an operator forces it. It stays in its lane, so that it keeps its order, its name and
-/// its deadline. Invariant: one dead letter without data stands for each held call that is not ending. See docs/design/scheduler.md.
+/// its deadline. So does a message of an entity that was put back, since its receiver was not. Invariant: one dead letter without data stands for
+/// each held item that is not ending. See docs/design/scheduler.md.
 /// </summary>
 internal static class HeldCalls
 {
@@ -17,11 +18,9 @@ internal static class HeldCalls
     /// <param name="call">It has its place in its lane, and is not stored yet.</param>
     public static void HoldIfInDoubt(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem call)
     {
-        // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
-        bool canHold = context.MachineVersion >= EntityRequests.LongCallsVersion || !call.HeldAs.IsEmpty;
-        KeyDoubt doubt = HeadStart.DoubtOf(call.HeadStartMs);
-        if (doubt == KeyDoubt.None || !canHold || OwedQueues.IsOfEntities(call.Queue))
+        if (!MustHold(tables, context.MachineVersion, entity, call))
         {
+            KeepAgeBehindHold(tables, context, entity, call);
             return;
         }
 
@@ -37,8 +36,9 @@ internal static class HeldCalls
             Number = call.Number,
             Position = call.Position,
             IsUnordered = call.IsUnordered,
+            HeadStartMs = context.MachineVersion >= EntityRequests.PutBackMarksVersion ? call.HeadStartMs & HeadStart.PutBackMark : 0,
         };
-        var hold = new Settlement { Reason = DeadLetters.Describe(call, ReasonOf(doubt)), IsInDoubt = true };
+        var hold = new Settlement { Reason = DeadLetters.Describe(call, ReasonOf(call)), IsInDoubt = true };
         DeadLetters.Add(tables, entity, letter, hold, context.Time);
     }
 
@@ -55,34 +55,92 @@ internal static class HeldCalls
     {
         byte[] laneKey = OwedKeys.Lane(entity, letter);
         byte[] itemKey = OwedKeys.Item(laneKey, letter.Position);
-        if (action == DeadLetterAction.Drop)
+        tables.Lanes.FreedAt = context.Time;
+        if (action == DeadLetterAction.Drop && letter.Queue == OwedQueues.Messages)
+        {
+            DropMessage(tables, context, laneKey, itemKey);
+        }
+        else if (action == DeadLetterAction.Drop)
         {
             Sends.End(tables, context with { MachineVersion = EntityRequests.LongCallsVersion }, itemKey, Ending.Cancelled);
         }
         else if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
         {
-            Free(follower);
+            Free(follower, letter, sentAt: 0);
             tables.Put(itemKey, follower);
         }
         else
         {
             LaneRow lane = tables.Lanes.Find(laneKey)!;
-            Free(lane.Head);
+            Free(lane.Head, letter, context.Time.UnixMilliseconds);
             tables.Lanes.Retry(laneKey, lane, time: 0);
         }
     }
 
-    private static void Free(OwedItem call)
+    private static bool MustHold(EntityTables tables, int machineVersion, ReadOnlySpan<byte> entity, OwedItem item)
     {
-        call.HeldAs = ByteString.Empty;
-        call.HeadStartMs = HeadStart.WithoutDoubt(call.HeadStartMs);
+        // A replica of version 14 takes the mark of a put-back for a doubt.
+        bool isInDoubt = HeadStart.DoubtOf(item.HeadStartMs) != KeyDoubt.None
+            || (machineVersion == EntityRequests.LongCallsVersion && HeadStart.IsOfPutBack(item.HeadStartMs));
+        if (OwedQueues.IsOfEntities(item.Queue))
+        {
+            return isInDoubt && machineVersion >= EntityRequests.PutBackMarksVersion && !entity.SequenceEqual(item.Call.Key.Span)
+                && PutBacksFeature.WasPutBack(tables, entity);
+        }
+
+        // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
+        return isInDoubt && (machineVersion >= EntityRequests.LongCallsVersion || !item.HeldAs.IsEmpty);
+    }
+
+    /// <summary>
+    /// A repeated message may wait behind a held one until its receiver has forgotten the first time. By its first age, the receiver then says so.
+    /// </summary>
+    private static void KeepAgeBehindHold(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
+    {
+        if (context.MachineVersion >= EntityRequests.PutBackMarksVersion && HeadStart.IsOfPutBack(item.HeadStartMs)
+            && item is { Queue: OwedQueues.Messages, Position: > 0, SentAt: 0 } && !entity.SequenceEqual(item.Call.Key.Span)
+            && tables.Queues.Find(item.Queue) is { Dead: > 0 } && HeadStart.LengthOf(item.HeadStartMs) is < Receipts.KeyLifetimeMs and var ageMs)
+        {
+            item.SentAt = context.Time.UnixMilliseconds - Math.Min(ageMs, context.Time.UnixMilliseconds);
+        }
+    }
+
+    /// <summary>No leader has attempted it, so even a head can leave without a settlement. A question gets an answer in doubt.</summary>
+    private static void DropMessage(EntityTables tables, in ApplyContext context, byte[] laneKey, byte[] itemKey)
+    {
+        OwedItem? message = tables.Find(itemKey, OwedItem.Parser);
+        if (message is null)
+        {
+            LaneRow lane = tables.Lanes.Find(laneKey)!;
+            message = lane.Head;
+            tables.Lanes.RemoveHead(context, laneKey, lane);
+        }
+        else
+        {
+            tables.Lanes.RemoveFollower(laneKey, message);
+        }
+
+        var dropped = new Settlement { Reason = "An operator has dropped the request, which may have been handled before the put-back." };
+        Sends.Conclude(tables, context with { MachineVersion = EntityRequests.PutBackMarksVersion }, EntityKeys.EntityOf(laneKey), message, dropped);
+    }
+
+    /// <param name="letter">Its head start has the marks that outlast the doubt.</param>
+    private static void Free(OwedItem item, OwedItem letter, ulong sentAt)
+    {
+        item.HeldAs = ByteString.Empty;
+        item.HeadStartMs = HeadStart.WithoutDoubt(item.HeadStartMs) | letter.HeadStartMs;
+
+        // The hold may have outlasted the receiver's receipts.
+        item.SentAt = item.Queue == OwedQueues.Messages ? sentAt : item.SentAt;
     }
 
     // The texts are replicated state, so they cannot change.
-    private static string ReasonOf(KeyDoubt doubt)
+    private static string ReasonOf(OwedItem item)
     {
-        string origin = doubt == KeyDoubt.Order ? "one of several requests without IHasSubject" : "work from before the upgrade from 0.5.0";
-        return $"Held: it repeats {origin}, and may have had another idempotency key. "
+        bool isByOrder = HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
+        string origin = isByOrder ? "one of several requests without IHasSubject" : "work from before the upgrade from 0.5.0";
+        string risk = item.Queue == OwedQueues.Messages ? "been handled before the put-back" : "had another idempotency key";
+        return $"Held: it repeats {origin}, and may have {risk}. "
             + "Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
     }
 }

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -6,7 +7,7 @@ namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
 /// The pending timers, messages and calls of a shard, in lanes whose items leave in order. See docs/design/scheduler.md.
-/// Invariants: each lane has one row in its queue's index, and its head leaves only by a settlement or by the commit that handles it.
+/// Invariants: each lane has one row in its queue's index, and a head that is not held leaves only by a settlement or by its own commit.
 /// </summary>
 internal sealed class Lanes(EntityTables tables)
 {
@@ -25,6 +26,9 @@ internal sealed class Lanes(EntityTables tables)
 
     /// <summary>About what an item takes in the store, judged by the recent ones. It decides no state.</summary>
     public int BytesPerItem { get; private set; } = 256;
+
+    /// <summary>When an operator last let held work go. It decides no state.</summary>
+    public LogTime FreedAt { get; set; }
 
     public LaneRow? Find(ReadOnlySpan<byte> lane) => tables.Find(lane, LaneRow.Parser);
 
@@ -50,6 +54,10 @@ internal sealed class Lanes(EntityTables tables)
         item.IsAtMostOnce = tables.Catalog.AtMostOnce?.Names.Contains(item.Queue) == true;
         PutBacksFeature.RenewReceipt(tables, entity, item);
         tables.Queues.Count(item, 1);
+        if (context.MachineVersion >= EntityRequests.PutBackMarksVersion)
+        {
+            HeadStart.ExpectMarks(tables, item.HeadStartMs, context.MachineVersion);
+        }
 
         byte[] key = OwedKeys.Lane(entity, item);
         BytesPerItem += ((2 * key.Length) + item.CalculateSize() + RowOverheadBytes - BytesPerItem) / AveragedItems;
@@ -175,7 +183,9 @@ internal sealed class Lanes(EntityTables tables)
     {
         lane.Head = item;
         item.IsAlwaysLogged = tables.Queues.Change(item.Queue).Parked > 0;
-        if (item.Position < lane.Run?.End)
+
+        // Nothing has travelled past a held message, so it ends its run.
+        if (item.Position < lane.Run?.End && item.HeldAs.IsEmpty)
         {
             item.SentAt = LaneRuns.SentAtOf(lane.Run, item);
         }

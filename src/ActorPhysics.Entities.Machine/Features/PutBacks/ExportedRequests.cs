@@ -19,22 +19,21 @@ internal static class ExportedRequests
     private const int MaxExamined = 4 * EntityRequests.MaxPageRows;
 
     /// <summary>Returns false if the entity also waits for something that the export cannot hold.</summary>
-    public static bool TryReadAll(EntityTables tables, ByteString entity, PutBack contents)
+    public static bool TryReadAll(EntityTables tables, ByteString entity, ExportedHeadStarts headStarts, PutBack contents)
     {
         bool hasAll = true;
         int bytes = 0;
         IEnumerable<OwedItem> awaited = OwedListing.ReadPendingOf(tables, entity).Where(item => IsAwaited(tables, entity, item));
         foreach (OwedItem item in awaited.OrderBy(item => item.Number))
         {
-            // An export cannot say that a key is in doubt.
-            if (item is not ({ Call.AnswerToken: not 0, Gather: 0 } or { Call.Message: { Answer: not null } or { Parts.Count: > 0 } })
-                || HeadStart.DoubtOf(item.HeadStartMs) != KeyDoubt.None)
+            if (item is not ({ Call.AnswerToken: not 0, Gather: 0 } or { Call.Message: { Answer: not null } or { Parts.Count: > 0 } }))
             {
                 hasAll = false;
                 continue;
             }
 
             AwaitedWork work = ToExported(entity, item);
+            work.Send.HeadStartMs = headStarts.Of(tables, item);
             bytes += work.CalculateSize();
             if (bytes > MaxBytes || contents.Awaited.Count == EntityRequests.MaxPageRows)
             {
@@ -80,7 +79,8 @@ internal static class ExportedRequests
     {
         bool isToItself = work.Send.HasEntity && EffectIds.OwnerOf(work.Send.Entity.Span) == work.Owner;
         Send send = isToItself ? new Send(work.Send) { Entity = write.Key } : work.Send;
-        ulong headStartMs = Math.Max(1, write.Context.Time.MillisecondsSince(new LogTime(work.Since)));
+        ulong ageMs = Math.Max(1, write.Context.Time.MillisecondsSince(new LogTime(work.Since)));
+        ulong headStartMs = ExportedHeadStarts.PutBack(write.Tables, write.Context, send.HeadStartMs, ageMs);
         OwedItem item = Sends.ItemOf(write.Context, write.Key, send, EffectIds.Adopt(work.Id, work.Owner, write.Entity), headStartMs);
 
         // By these times, a receiver that may have forgotten the request says so, and does not carry it out again.

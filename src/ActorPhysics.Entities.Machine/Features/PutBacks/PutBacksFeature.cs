@@ -76,7 +76,7 @@ internal sealed class PutBacksFeature : Feature
             ArrivingTimers.Stage(tables, context, entity, row.StagedTimers ??= new EntityRow(), page.StagedTimers);
         }
 
-        ExportedTimers.PutBack(tables, entity, page.Timers, context.Time);
+        ExportedTimers.PutBack(tables, context, entity, page.Timers);
         Save(tables, entity, row);
         tables.Save();
         return Verdict.Done;

@@ -46,6 +46,9 @@ internal static class RepeatedWaits
             return false;
         }
 
+        // The end of a hold is like that of a pause, unless the time was set back since.
+        servingSince = tables.Lanes.FreedAt <= now ? LogTime.Max(servingSince, tables.Lanes.FreedAt) : servingSince;
+
         // A timer that was put back has no time of its setting.
         bool isPutBack = delay.SetAt == 0;
         ulong setAt = isPutBack ? delay.Token >> StreamRequests.ClockCounterBits : delay.SetAt;

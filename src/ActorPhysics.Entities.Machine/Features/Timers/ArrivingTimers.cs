@@ -67,7 +67,7 @@ internal static class ArrivingTimers
         }
 
         ItemPage page = ItemRows.Read(tables, entity, new ReadItems { Collection = timers.Id, From = job.From, Limit = RowsPerStep });
-        ExportedTimers.PutBack(tables, entity, page.Items.Select(item => TimerRow.Parser.ParseFrom(item.Value)), context.Time);
+        ExportedTimers.PutBack(tables, context, entity, page.Items.Select(item => TimerRow.Parser.ParseFrom(item.Value)));
         Remove(tables, context, entity, job, page.Items.Select(item => item.Key));
         if (page.HasMore)
         {

@@ -13,7 +13,8 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class ExportedTimers
 {
-    public static IEnumerable<TimerRow> Read(EntityTables tables, ByteString entity, string from = "")
+    /// <param name="headStarts">Null to leave them out.</param>
+    public static IEnumerable<TimerRow> Read(EntityTables tables, ByteString entity, ExportedHeadStarts? headStarts, string from = "")
     {
         ulong lastVoid = TimerCancellations.LastVoidToken(tables, entity.Span);
         byte[] prefix = EntityKeys.Owned(EntityTable.Timers, entity.Span, []);
@@ -22,7 +23,7 @@ internal static class ExportedTimers
             TimerRow timer = TimerRow.Parser.ParseFrom(row.Value);
             if (timer.Token > lastVoid)
             {
-                yield return ToExported(entity.Span, timer);
+                yield return ToExported(entity.Span, timer, headStarts?.Of(tables, timer) ?? 0);
             }
         }
     }
@@ -31,7 +32,8 @@ internal static class ExportedTimers
     {
         var page = new TimerPage { IsIncomplete = ArrivingTimers.Exist(tables, entity.Span) };
         int bytes = 0;
-        foreach (TimerRow timer in Read(tables, entity, from).Take(EntityRequests.MaxPageRows).TakeWhile(_ => bytes < EntityQueries.PageBytes))
+        IEnumerable<TimerRow> timers = Read(tables, entity, headStarts: null, from);
+        foreach (TimerRow timer in timers.Take(EntityRequests.MaxPageRows).TakeWhile(_ => bytes < EntityQueries.PageBytes))
         {
             page.Timers.Add(timer);
             bytes += timer.CalculateSize();
@@ -40,17 +42,18 @@ internal static class ExportedTimers
         return page;
     }
 
-    public static void PutBack(EntityTables tables, ReadOnlySpan<byte> entity, IEnumerable<TimerRow> timers, LogTime now)
+    public static void PutBack(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, IEnumerable<TimerRow> timers)
     {
         foreach (TimerRow timer in timers)
         {
             timer.Cause = EffectIds.Adopt(timer.Cause, timer.Token, entity);
-            timer.HeadStartMs = now.MillisecondsSince(new LogTime(timer.Due));
-            TimerRows.Replace(tables, entity, timer, now);
+            ulong overdueMs = context.Time.MillisecondsSince(new LogTime(timer.Due));
+            timer.HeadStartMs = ExportedHeadStarts.PutBack(tables, context, timer.HeadStartMs, overdueMs);
+            TimerRows.Replace(tables, entity, timer, context.Time);
         }
     }
 
-    private static TimerRow ToExported(ReadOnlySpan<byte> entity, TimerRow timer) => new()
+    private static TimerRow ToExported(ReadOnlySpan<byte> entity, TimerRow timer, ulong headStart) => new()
     {
         Name = timer.Name,
         Message = timer.Message,
@@ -60,5 +63,6 @@ internal static class ExportedTimers
         FirstDue = timer.FirstDue,
         Cause = EffectIds.CauseOf(entity, timer),
         Token = EffectIds.OwnerOf(entity),
+        HeadStartMs = headStart,
     };
 }

@@ -59,7 +59,7 @@ internal sealed class TimersFeature : Feature
             ArrivingTimers.Drop(write, timer.Name);
         }
 
-        ExportedTimers.PutBack(write.Tables, write.Entity, back.Timers, write.Context.Time);
+        ExportedTimers.PutBack(write.Tables, write.Context, write.Entity, back.Timers);
     }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
@@ -77,7 +77,7 @@ internal sealed class TimersFeature : Feature
                 timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
                 ulong headStart = HeadStart.Combine(ids.HeadStartMs, timer.HeadStartMs);
                 HeadStart.ExpectMarks(write.Tables, headStart, write.Context.MachineVersion);
-                timer.HeadStartMs = HeadStart.After(headStart, timer, write.Context.Time);
+                timer.HeadStartMs = HeadStart.After(headStart, timer, write.Context.Time, write.Context.MachineVersion);
             }
 
             ArrivingTimers.Drop(write, timer.Name);

@@ -1,0 +1,49 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Migration;
+
+/// <summary>Judges the timers and requests of an export's line before a shard takes them. See docs/design/repair.md.</summary>
+internal static class ImportedWork
+{
+    public static bool IsOfUpgradedShard(PutBack line) =>
+        line.Timers.Any(timer => ExportedHeadStarts.IsOfUpgradedShard(timer.HeadStartMs))
+        || line.Awaited.Any(work => ExportedHeadStarts.IsOfUpgradedShard(work.Send.HeadStartMs));
+
+    /// <summary>Whether a timer may have fired so long ago that the receivers of its messages have forgotten them.</summary>
+    public static bool HasOutlivedReceipts(PutBack line, DateTimeOffset now) =>
+        line.Timers.Any(timer => timer.Due + Receipts.KeyLifetimeMs < (ulong)now.ToUnixTimeMilliseconds());
+
+    /// <param name="machineVersion">A new shard has version 1 for a moment, during which a put-back waits.</param>
+    /// <exception cref="RefusedException">The shard would ignore the line's marks.</exception>
+    public static void RequireSameKeys(PutBack line, int machineVersion)
+    {
+        if (machineVersion is > 1 and < EntityRequests.PutBackMarksVersion && IsOfUpgradedShard(line))
+        {
+            throw new RefusedException("Its timers or requests are from an upgraded cluster, and could get other idempotency keys here. "
+                + "Import it once all nodes are upgraded.");
+        }
+    }
+
+    /// <summary>
+    /// For an entity that exists. If it has lived here since a backup from before the upgrade, its timers that fell due after that have had the
+    /// present ids. One that was put back before may have come from another cluster.
+    /// </summary>
+    /// <param name="asOf">The time of the backup; 0 if it is unknown.</param>
+    public static PutBack WithOwnUpgrade(PutBack line, ulong asOf, RestoreHistory history)
+    {
+        if (history is not { WasPutBack: false, Upgrade.Time: var upgradedAt } || asOf == 0 || asOf > upgradedAt)
+        {
+            return line;
+        }
+
+        PutBack marked = line.Clone();
+        foreach (TimerRow timer in marked.Timers.Where(timer => timer.HeadStartMs == 0 && timer.Due > upgradedAt))
+        {
+            timer.HeadStartMs = HeadStart.PutBackMark;
+        }
+
+        return marked;
+    }
+}
