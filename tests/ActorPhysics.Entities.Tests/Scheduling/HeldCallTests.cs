@@ -35,6 +35,23 @@ public sealed class HeldCallTests
     }
 
     [Fact]
+    public void The_letters_name_the_order_and_the_keys_with_which_the_calls_then_go_out()
+    {
+        _shard.Commit("loan/a", Sending(Held("A"), Held("B")));
+        string[] reasons = [.. OwedListing.ReadDead(_shard.Machine.Tables).Select(letter => letter.Reason).Order(StringComparer.Ordinal)];
+
+        _shard.ChangeDead(DeadLetterAction.ForceRequeue);
+
+        for (int number = 1; number <= 2; number++)
+        {
+            Attempt call = Assert.Single(_shard.Plan());
+            string expected = $"number {number} in its sender's order. It would have the key {EffectIds.Decode(call.Item.Id)}.";
+            Assert.EndsWith(expected, reasons[number - 1], StringComparison.Ordinal);
+            _shard.End(call, AttemptResult.Done());
+        }
+    }
+
+    [Fact]
     public void Dropped_calls_are_answered_in_doubt_and_new_tries_are_held_too()
     {
         _shard.Commit("loan/a", Sending(Held("A"), Held("B")));

@@ -92,7 +92,9 @@ internal static class OwedListing
     {
         for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
         {
-            yield return DeadLetters.ToEffect(row.Key, DeadRow.Parser.ParseFrom(row.Value));
+            DeadRow dead = DeadRow.Parser.ParseFrom(row.Value);
+            dead.Reason += HeldCalls.IsLetter(dead) ? HeldCalls.Identify(tables, EntityKeys.EntityOf(row.Key), dead.Item) : "";
+            yield return DeadLetters.ToEffect(row.Key, dead);
         }
     }
 
