@@ -2,8 +2,10 @@ using ActorPhysics.Entities;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
-public sealed record Book(string Charge)
+public sealed record Book(string Charge) : IHasSubject
 {
+    string IHasSubject.Subject => Charge;
+
     public static Book Of(Answer<Charge, string> answer) => new(answer.Reply ?? $"the failed {answer.Request.Name} ({answer.Failure})");
 }
 
