@@ -192,6 +192,19 @@ public sealed record ConfigState
             : !group.BeganAnew || configuration.Quorums.Members.Length > promised / 2;
     }
 
+    /// <summary>Whether the group is about to take keys that have more copies now, although it could get those that its space asks for.</summary>
+    internal bool MustGrowBeforeTaking(GroupRecord group)
+    {
+        if (HandoffOf(group.Group) is not { Stage: HandoffStage.Freezing } handoff || Find(handoff.Space)?.Description.Settings is not { } space)
+        {
+            return false;
+        }
+
+        int copies = group.Configuration.Quorums.Members.Length;
+        return copies < Groups[handoff.Giver].Configuration.Quorums.Members.Length && copies < space.Replicas + space.Witnesses
+            && copies < Nodes.Values.Count(node => node.TakesReplicas);
+    }
+
     internal ConfigState With(Assignment next) => this with
     {
         Assignments = Assignments.SetItem(next.Group, Assignments.GetValueOrDefault(next.Group, []).RemoveAll(each => each.Incarnation == next.Incarnation).Add(next)),

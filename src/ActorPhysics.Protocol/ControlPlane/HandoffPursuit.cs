@@ -35,7 +35,7 @@ internal sealed class HandoffPursuit(ControlDesk desk)
             case HandoffStage.Founding:
                 // The taker is founded like any group; when it serves the stage is over.
                 break;
-            case HandoffStage.Freezing when !IsTakerDurable(handoff) || AwaitsFirstCommit(desk.State.Groups[handoff.Taker]):
+            case HandoffStage.Freezing when AwaitsCopies(handoff):
                 // The giver goes on serving the keys until the taker can accept them.
                 break;
             case HandoffStage.Freezing:
@@ -56,7 +56,7 @@ internal sealed class HandoffPursuit(ControlDesk desk)
 
     /// <summary>Whether the handoff stands still because the taker could lose the keys.</summary>
     public bool AwaitsCopies(Handoff handoff) => handoff.Stage is HandoffStage.Freezing or HandoffStage.Releasing
-        && (!IsTakerDurable(handoff) || AwaitsFirstCommit(desk.State.Groups[handoff.Taker]));
+        && (!IsTakerDurable(handoff) || AwaitsFirstCommit(desk.State.Groups[handoff.Taker]) || AwaitsGrowth(handoff));
 
     public void Forget(HandoffId handoff) => _since.Remove(handoff);
 
@@ -65,6 +65,10 @@ internal sealed class HandoffPursuit(ControlDesk desk)
     private bool IsKnownNotToDivide(GroupId group) => desk.SightOf(group)?.Report.Keys is { Divides: false };
 
     private bool IsTakerDurable(Handoff handoff) => desk.State.HasPromisedCopies(desk.State.Groups[handoff.Taker]);
+
+    /// <summary>Only the planner adds replicas, and keys that the giver has handed out already must not wait.</summary>
+    private bool AwaitsGrowth(Handoff handoff) => desk.Policy.Plans && desk.State.MustGrowBeforeTaking(desk.State.Groups[handoff.Taker])
+        && desk.SightOf(handoff.Giver)?.Report.Keys?.Outgoing != handoff.Id;
 
     /// <summary>A first primary waits long for a silent founder, and commits nothing until the floor is set.</summary>
     private bool AwaitsFirstCommit(GroupRecord group) =>

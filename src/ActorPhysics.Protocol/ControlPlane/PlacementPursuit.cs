@@ -96,7 +96,9 @@ internal sealed class PlacementPursuit(ControlDesk desk)
             GroupRecord group = desk.State.Groups[move.Group];
 
             // The handoff itself may be waiting for the lost member to report its version.
-            bool isNeededNow = move.Reason is PlacementReason.LostReplica || (move.Reason is PlacementReason.MissingReplica or PlacementReason.Drain && !desk.State.HasPromisedCopies(group));
+            bool lacksCopies = !desk.State.HasPromisedCopies(group) || desk.State.MustGrowBeforeTaking(group);
+            bool isNeededNow = move.Reason is PlacementReason.LostReplica
+                || (move.Reason is PlacementReason.MissingReplica or PlacementReason.Drain && lacksCopies);
             if (!IsResting(move.Group) && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving && !PicksUnfitLeader(move, group))
             {
                 desk.Propose(new BeginMove(move, ByOperator: false) { DuringHandoff = isInHandoff }, move.Group.Value);

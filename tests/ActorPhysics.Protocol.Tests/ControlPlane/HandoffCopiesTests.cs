@@ -82,6 +82,24 @@ public sealed class HandoffCopiesTests() : ControllerBench(plans: true)
         Assert.Equal(ConfigOutcome.Busy, _state.Apply(new BeginMove(repair.Move, ByOperator: false), default).Item2.Outcome);
     }
 
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public void The_taker_of_a_split_first_grows_to_a_number_of_replicas_that_was_raised_meanwhile(int replicas, bool handsOut)
+    {
+        _state = Founding(new SpaceSettings { Name = "orders", Specification = "kv", InitialShards = 1, Replicas = 3 });
+        Shard shard = _state.Spaces["orders"].Map.Shards[0];
+        _state = After(_state, new NoteServing(shard.Group));
+        _state = After(After(_state, new SetReplicas("orders", 2)), new SplitShard("orders", shard.Id, At: null));
+        _state = After(_state, new NoteServing(Taker.Group)).Apply(new SetReplicas("orders", replicas), default).Item1;
+        Run();
+        Assert.Equal(handsOut, Sent().Any(sent => sent.Order is HandOutOrder));
+
+        OrdersAfter(new ConfigPolicy().PlanEvery);
+
+        Assert.Equal(!handsOut, Effects.OfType<ProposeCommand>().Any(proposed => proposed.Command is BeginMove { Move: AddReplica }));
+    }
+
     [Fact]
     public void A_lost_member_is_replaced_during_the_handoff_although_a_majority_is_left()
     {
