@@ -90,8 +90,10 @@ internal sealed class BookingJudge(SpaceRun run, FaultRecord faults, Tally tally
         Require(!bookings.Exists(each => each is { Ended: null, Caller.HasDrainedCalls: true }), $"an orderly stop has cut {bill.Purchase} off");
         if (bill.Booking != 0)
         {
-            bool isLast = bookings is [.., { IsAnswered: true, Fate: BookingFate.Done } last] && last.Number == bill.Booking;
-            Require(isLast, $"{bill} is not the reply to the last attempt");
+            // The success of a lost attempt is the answer unless a later one succeeds too. Begin has checked that it may have been lost.
+            Booking? lastSuccess = bookings.FindLast(each => each is { IsAnswered: true, Fate: BookingFate.Done });
+            Require(lastSuccess?.Number == bill.Booking, $"{bill} is not the reply to the last attempt that has succeeded");
+            Require(!bookings.Exists(Counts), $"{bill} has come while an attempt still runs");
         }
         else if (!bill.IsInDoubt)
         {
