@@ -7,7 +7,7 @@
 #                          deposits, balances, transfers, hot-transfers; changes-N and totals-N for orders of 1, 50 or 500 lines;
 #                          sends-1, a change that sends a message; processes; last, watched-1. cold-deposits takes the first 30 s after the start.
 #   ROUNDS=3 SECS=6 ACCOUNTS=10000 ORDERS=1000 WATCHES=20000
-#   WARMUP=30              Seconds with 64 clients for the first operation. Each other one gets a third of that, and processes always two thirds.
+#   WARMUP=30              Seconds with 64 clients for the first operation. Each other one gets a third of that, and processes always all of it.
 #                          cold-deposits counts as the first warm-up.
 #   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
 #   ORLEANS_SERVER_GC=1    The server collector, with which Orleans is faster; 0 is the workstation collector.
@@ -146,12 +146,12 @@ audit_transfers() {
 }
 
 # All warm-ups come first, or the first load would be measured on colder code than the others. Orders of all sizes run the same code.
+# Messages and processes warm up just before their own turn. Orleans has neither, and the JIT would go on compiling them during the other loads.
 warm_up() { # loads
   local operation third=$(((WARMUP + 2) / 3)) seconds=$WARMUP
   [[ $1 != *cold-* ]] || seconds=$third
-  for operation in $(sed -E '/^cold-/d; s/:.*//; s/watched/changes/' <<< "$1" | awk -F - '!seen[$1]++'); do
+  for operation in $(sed -E '/^(cold|sends|processes)/d; s/:.*//; s/watched/changes/' <<< "$1" | awk -F - '!seen[$1]++'); do
     [[ $operation != deposits || $1 != *cold-* ]] || continue
-    [ "$operation" != processes ] || seconds=$((2 * third))
     load "$operation" 64 "$seconds"
     seconds=$third
   done
@@ -175,6 +175,8 @@ run() { # system[:operations]
   for one in $loads; do
     [[ $one != cold-* ]] || continue
     [[ $one != watched-* ]] || http --max-time 300 --request POST "$url/watches/$WATCHES"
+    [[ $one != sends-* ]] || load "${one%:*}" 64 $(((WARMUP + 2) / 3))
+    [[ $one != processes:* ]] || load processes 64 "$WARMUP"
     await_requests_in_flight
     measure "$one" "$SECS"
     [[ $one != sends-* ]] || audit_orders "$copies" sends # At once, so that it misses any message that is still on its way.
