@@ -232,7 +232,7 @@ internal static class EntityCommands
     private static OutcomeIds IdsOf(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin? origin) => origin switch
     {
         { TimerToken: not 0 } when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
-            new(context, EffectIds.OfFiring(entity, timer), HeadStart.Of(tables, timer, context.Time)),
+            new(context, EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, context)),
         { Caller: 0 } => new(context, EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs),
         _ => new(context, cause: null),
     };

@@ -273,7 +273,8 @@ internal sealed class Batch(
             return new Outcome { Reply = new CallReply(), Steering = call.Repair.Steering };
         }
 
-        (Outcome outcome, StoredState after) = new StateRepair(runtime.Types, call, Marks, machineVersion).ApplyTo(State, version);
+        var repair = new StateRepair(runtime.Types, call, Marks, machineVersion, runtime.Services.Time.GetUtcNow());
+        (Outcome outcome, StoredState after) = repair.ApplyTo(State, version);
         if (call.Repair is { IsDryRun: false, WantsPlan: false })
         {
             if (outcome.HasEffect())

@@ -15,7 +15,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// Turns an operator's put or delete into an outcome, in place of a handler. The present state may be unreadable.
 /// The outcome is committed like any other, so indexes, unique values and watches follow.
 /// </summary>
-internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks, int machineVersion)
+internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks, int machineVersion, DateTimeOffset now)
 {
     private Repair Repair => call.Repair;
 
@@ -51,7 +51,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         Outcome outcome = Repair.PutBack is null ? new Outcome { Reply = reply, State = after } : PutBackOf(reply, after);
         if (types.Find(call.Key.Span) is { IsProcess: true } type)
         {
-            outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack);
+            outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now);
         }
 
         if (outcome.PutBack is not null && version != 0)

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Migration;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -33,7 +32,6 @@ internal sealed class EntityImport(EntityRepairer repairer)
     private long _unchanged;
     private long _bad;
     private long _ended;
-    private bool _hasWarnedOfOldTimers;
 
     /// <summary>Returns whether every line was good.</summary>
     /// <exception cref="RequestException">The cluster did not answer, or refuses all repairs.</exception>
@@ -227,13 +225,6 @@ internal sealed class EntityImport(EntityRepairer repairer)
             if (line.LacksAwaited)
             {
                 PastStates.WarnOfAwaited(line.Key);
-            }
-
-            if (!_hasWarnedOfOldTimers && line.Contents is { } contents && ImportedWork.HasOutlivedReceipts(contents, DateTimeOffset.UtcNow))
-            {
-                _hasWarnedOfOldTimers = true;
-                Console.Error.WriteLine($"warning: line {number} is the first with a timer that was due over a day ago. If such a timer has fired, "
-                    + "other entities may handle its messages again. To keep the present timers, filter the file with jq -c 'del(.timers)'.");
             }
 
             return line;

@@ -11,10 +11,6 @@ internal static class ImportedWork
         line.Timers.Any(timer => ExportedHeadStarts.IsOfUpgradedShard(timer.HeadStartMs))
         || line.Awaited.Any(work => ExportedHeadStarts.IsOfUpgradedShard(work.Send.HeadStartMs));
 
-    /// <summary>Whether a timer may have fired so long ago that the receivers of its messages have forgotten them.</summary>
-    public static bool HasOutlivedReceipts(PutBack line, DateTimeOffset now) =>
-        line.Timers.Any(timer => timer.Due + Receipts.KeyLifetimeMs < (ulong)now.ToUnixTimeMilliseconds());
-
     /// <param name="machineVersion">A new shard has version 1 for a moment, during which a put-back waits.</param>
     /// <exception cref="RefusedException">The shard would ignore the line's marks.</exception>
     public static void RequireSameKeys(PutBack line, int machineVersion)

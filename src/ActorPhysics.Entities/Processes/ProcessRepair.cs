@@ -16,7 +16,7 @@ internal static class ProcessRepair
     /// <exception cref="RefusedException">
     /// The process would never move, would repeat a step under new idempotency keys, or would not be in the step that it names.
     /// </exception>
-    public static PutBack? Complete(EntityType type, string id, ByteString before, ByteString after, PutBack? given)
+    public static PutBack? Complete(EntityType type, string id, ByteString before, ByteString after, PutBack? given, DateTimeOffset now)
     {
         var state = (ProcessState)type.Read(id, after);
         ProcessState? former = TryRead(type, id, before);
@@ -52,7 +52,8 @@ internal static class ProcessRepair
         bool lacksDelay = !keepsWait && !back.Timers.Any(timer => timer.Name == StepRunner.DelayTimer);
         if (Array.Exists(waits, wait => wait.Kind == StoredWait.Condition))
         {
-            back.Timers.Add(TimerOf(StepRunner.CheckTimer, endsDelay: false, state.StepSince));
+            // An edit of a process that is still in this wait repeats no earlier work.
+            back.Timers.Add(TimerOf(StepRunner.CheckTimer, endsDelay: false, keepsWait && given is null ? now : state.StepSince));
         }
 
         if (lacksDelay && Array.Find(waits, wait => wait.Kind == StoredWait.Delay) is { } delay)

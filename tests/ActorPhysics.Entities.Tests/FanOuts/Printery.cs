@@ -75,7 +75,8 @@ internal sealed class Printery
         var back = new PutBack { Token = 1, ReplacesCollections = true, ReplacesTimers = true };
         back.Collections.Add(row.Collections.Select(each =>
             new CollectionEdits { Name = each.Name, IsList = each.IsList, Items = { ItemRows.ReadAll(Tables, BookKey, each) } }));
-        var outcome = new Outcome { PutBack = ProcessRepair.Complete(_build.Require("book"), "a", ByteString.Empty, row.State, back) };
+        PutBack? completed = ProcessRepair.Complete(_build.Require("book"), "a", ByteString.Empty, row.State, back, now: default);
+        var outcome = new Outcome { PutBack = completed };
         return () =>
         {
             EntityRequest request = Shard.RequestOf("book/a", outcome);

@@ -170,6 +170,23 @@ public sealed class PutBackKeysTests
         static Send Note(string name) => Message("wallet/a", name);
     }
 
+    [Theory]
+    [InlineData(Current, HourMs, 0, false)]
+    [InlineData(Current, WeekMs, 0, true)]
+    [InlineData(Current, HourMs, WeekMs, true)]
+    [InlineData(EntityRequests.LongCallsVersion, WeekMs, 0, false)]
+    public void A_repeated_message_is_held_if_its_receiver_may_have_forgotten_it(int importer, ulong afterMs, ulong pauseMs, bool isHeld)
+    {
+        var source = new TestShard(Current);
+        source.Commit(Loan, Setting(Timer("pay", Start + 1)));
+        TestShard shard = Import(source.Export(Loan), importer, afterMs);
+        shard.Wait(pauseMs);
+
+        shard.Handle(Assert.Single(shard.Plan()), Sending(Message("wallet/a"), Message(Loan), Call("cards")));
+
+        Assert.Equal(isHeld ? (2, 1L) : (3, 0L), (shard.Plan().Count, shard.Queue(OwedQueues.Messages).Dead));
+    }
+
     [Fact]
     public void A_held_question_that_is_dropped_is_answered_in_doubt()
     {

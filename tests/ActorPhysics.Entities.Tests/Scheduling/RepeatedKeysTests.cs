@@ -228,7 +228,7 @@ public sealed class RepeatedKeysTests
         ByteString state = source.Machine.Tables.RowOf("loan/a"u8).State;
         var other = new TestShard(EntityRequests.PutBackMarksVersion, incarnation: 8);
         other.Wait(2 * HourMs);
-        var put = new Outcome { PutBack = ProcessRepair.Complete(_build.Require("loan"), "a", ByteString.Empty, state, given: null) };
+        var put = new Outcome { PutBack = ProcessRepair.Complete(_build.Require("loan"), "a", ByteString.Empty, state, given: null, now: default) };
         EntityRequest request = other.RequestOf("loan/a", put);
         put.State = state;
         other.Apply(request);

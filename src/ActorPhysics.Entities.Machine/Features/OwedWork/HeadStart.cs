@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Machines;
@@ -81,6 +82,15 @@ internal static class HeadStart
     {
         ulong restored = timer.Token <= tables.Catalog.RestoredClock ? Since(tables, timer.Due, now) : 0;
         return Join(tables.Catalog.KeysUpgrade, timer.HeadStartMs, restored, timer.Token, timer.Due);
+    }
+
+    /// <summary>What a firing passes on. That of a put-back tells its messages their age, so it includes any pause of the timer.</summary>
+    public static ulong OfFiring(EntityTables tables, TimerRow timer, in ApplyContext context)
+    {
+        ulong headStart = Of(tables, timer, context.Time);
+        return context.MachineVersion >= EntityRequests.PutBackMarksVersion && IsOfPutBack(headStart)
+            ? Combine(headStart, context.Time.MillisecondsSince(new LogTime(timer.Due)))
+            : headStart;
     }
 
     /// <summary>What is left for a timer that is set now, by work with this head start.</summary>

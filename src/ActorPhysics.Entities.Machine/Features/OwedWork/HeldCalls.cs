@@ -20,7 +20,7 @@ internal static class HeldCalls
     {
         if (!MustHold(tables, context.MachineVersion, entity, call))
         {
-            KeepAgeBehindHold(tables, context, entity, call);
+            KeepFirstAge(tables, context, entity, call);
             return;
         }
 
@@ -93,22 +93,30 @@ internal static class HeldCalls
             || (machineVersion == EntityRequests.LongCallsVersion && HeadStart.IsOfPutBack(item.HeadStartMs));
         if (OwedQueues.IsOfEntities(item.Queue))
         {
-            return isInDoubt && machineVersion >= EntityRequests.PutBackMarksVersion && !entity.SequenceEqual(item.Call.Key.Span)
-                && PutBacksFeature.WasPutBack(tables, entity);
+            return (isInDoubt || AgeOfRepeat(item) >= Receipts.KeyLifetimeMs) && LeavesPutBack(tables, machineVersion, entity, item);
         }
 
         // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
         return isInDoubt && (machineVersion >= EntityRequests.LongCallsVersion || !item.HeldAs.IsEmpty);
     }
 
+    private static bool LeavesPutBack(EntityTables tables, int machineVersion, ReadOnlySpan<byte> entity, OwedItem message) =>
+        machineVersion >= EntityRequests.PutBackMarksVersion && !entity.SequenceEqual(message.Call.Key.Span)
+        && PutBacksFeature.WasPutBack(tables, entity);
+
     /// <summary>
-    /// A repeated message may wait behind a held one until its receiver has forgotten the first time. By its first age, the receiver then says so.
+    /// How long ago a message that a put-back repeats may first have been sent; 0 for other work. An exported question knows its time, and the
+    /// runtime's own messages can be repeated at any age.
     /// </summary>
-    private static void KeepAgeBehindHold(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
+    private static ulong AgeOfRepeat(OwedItem item) =>
+        HeadStart.IsOfPutBack(item.HeadStartMs) && item is { Queue: OwedQueues.Messages, SentAt: 0, Call.Message.Name: not ['$', ..] }
+            ? HeadStart.LengthOf(item.HeadStartMs)
+            : 0;
+
+    /// <summary>A repeated message may wait until its receiver has forgotten the first time. By its first age, the receiver then says so.</summary>
+    private static void KeepFirstAge(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {
-        if (context.MachineVersion >= EntityRequests.PutBackMarksVersion && HeadStart.IsOfPutBack(item.HeadStartMs)
-            && item is { Queue: OwedQueues.Messages, Position: > 0, SentAt: 0 } && !entity.SequenceEqual(item.Call.Key.Span)
-            && tables.Queues.Find(item.Queue) is { Dead: > 0 } && HeadStart.LengthOf(item.HeadStartMs) is < Receipts.KeyLifetimeMs and var ageMs)
+        if (AgeOfRepeat(item) is > 0 and var ageMs && LeavesPutBack(tables, context.MachineVersion, entity, item))
         {
             item.SentAt = context.Time.UnixMilliseconds - Math.Min(ageMs, context.Time.UnixMilliseconds);
         }
@@ -146,8 +154,12 @@ internal static class HeldCalls
     // The texts are replicated state, so they cannot change.
     private static string ReasonOf(OwedItem item)
     {
-        bool isByOrder = HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
-        string origin = isByOrder ? "one of several requests without IHasSubject" : "work from before the upgrade from 0.5.0";
+        string origin = HeadStart.DoubtOf(item.HeadStartMs) switch
+        {
+            KeyDoubt.Order => "one of several requests without IHasSubject",
+            KeyDoubt.None when item.Queue == OwedQueues.Messages => "work that was due over a day ago",
+            _ => "work from before the upgrade from 0.5.0",
+        };
         string risk = item.Queue == OwedQueues.Messages ? "been handled before the put-back" : "had another idempotency key";
         return $"Held: it repeats {origin}, and may have {risk}. "
             + "Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
