@@ -155,7 +155,7 @@ internal static class EntityCommands
         Outcome outcome = write.Commit.Outcomes[place];
         bool queuesWork = outcome.Timers.Count + outcome.Sends.Count > 0 || outcome.ReleasesAnswers is not null;
         OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && queuesWork
-            ? IdsOf(write.Tables, write.Context, write.Entity, outcome.Origin)
+            ? IdsOf(write.Tables, write.Context, write.Entity, outcome)
             : null;
         if (outcome.Erases)
         {
@@ -190,7 +190,8 @@ internal static class EntityCommands
 
         if (held is not null)
         {
-            HeldAnswers.SendPage(write.Tables, write.Context, write.Key, held, outcome.Erases ? ErasedWork.Answered : 0, ids?.HeadStartMs ?? 0);
+            var late = new OutcomeIds(write.Context, cause: null, ids?.HeadStartMs ?? 0, ids?.FirstRun);
+            HeldAnswers.SendPage(write.Tables, write.Context, write.Key, held, outcome.Erases ? ErasedWork.Answered : 0, late);
         }
     }
 
@@ -229,11 +230,11 @@ internal static class EntityCommands
         }
     }
 
-    private static OutcomeIds IdsOf(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin? origin) => origin switch
+    private static OutcomeIds IdsOf(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Outcome outcome) => outcome.Origin switch
     {
-        { TimerToken: not 0 } when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
-            new(context, EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, context)),
-        { Caller: 0 } => new(context, EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs),
-        _ => new(context, cause: null),
+        { TimerToken: not 0 } origin when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
+            new(context, EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, context), timer.FirstRun),
+        { Caller: 0 } origin => new(context, EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs, FirstRuns.Admit(context, origin.FirstRun)),
+        _ => new(context, cause: null, firstRun: FirstRuns.OfReplacedTimer(tables, entity, outcome)),
     };
 }

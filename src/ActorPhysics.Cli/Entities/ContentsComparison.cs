@@ -27,7 +27,8 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
     /// <summary>Release 0.5.0 stores the same value with escapes.</summary>
     private static Item Compact(Item item) => new(item) { Value = JsonEscapes.Compact(item.Value) };
 
-    private static TimerRow Compact(TimerRow timer) => new(timer) { HeadStartMs = 0, Message = { Json = JsonEscapes.Compact(timer.Message.Json) } };
+    private static TimerRow Compact(TimerRow timer) =>
+        new(timer) { HeadStartMs = 0, FirstRun = null, Message = { Json = JsonEscapes.Compact(timer.Message.Json) } };
 
     private async Task<bool> HasCollectionsAsync(EntityRow row, CollectionEdits[] wanted)
     {

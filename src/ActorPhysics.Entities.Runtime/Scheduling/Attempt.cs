@@ -81,7 +81,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     public ulong HeadStartMs { get; } = HeadStart.Of(view.Tables, row.Head, view.Time);
 
     /// <summary>Whether no other leader, and no cluster before a restore, can have attempted the item.</summary>
-    public bool IsOwn => _isOwnLane && !Item.IsInherited && HeadStartMs == 0;
+    public bool IsOwn => _isOwnLane && !Item.IsInherited && HeadStartMs == 0 && Item.FirstRun is null;
 
     /// <summary>Whether it is certain that no earlier attempt has taken effect.</summary>
     public bool IsFirst => IsOwn && Item.Attempts == 0;
@@ -124,6 +124,10 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     /// <summary>The scheduler has passed over a row of its lane meanwhile, and must come back to that.</summary>
     public bool WasPassed { get; set; }
+
+    /// <summary>What the receiver of a message learns of it.</summary>
+    public Origin ToOrigin() =>
+        new() { Receipt = EffectIds.ReceiptOf(Item), SentAt = Item.SentAt, HeadStartMs = HeadStartMs, FirstRun = Item.FirstRun };
 
     public void CreateRecord()
     {

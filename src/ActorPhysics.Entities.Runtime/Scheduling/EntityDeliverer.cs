@@ -149,7 +149,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             Key = item.Call.Key,
             Message = item.Call.Message,
             AnswerToken = item.Call.AnswerToken,
-            Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt, HeadStartMs = attempt.HeadStartMs },
+            Origin = attempt.ToOrigin(),
             Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
                 ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure }
                 : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since },

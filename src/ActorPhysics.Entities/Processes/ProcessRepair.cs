@@ -40,7 +40,7 @@ internal static class ProcessRepair
 
         if (waits is [] || given is { ReplacesTimers: true })
         {
-            return given;
+            return keepsWait ? given : WithEarlyEnd(given, state);
         }
 
         if (!keepsWait && given is null && Array.Exists(waits, wait => wait.Kind == StoredWait.Answer && wait != StoredWait.Unchecked))
@@ -53,7 +53,10 @@ internal static class ProcessRepair
         if (Array.Exists(waits, wait => wait.Kind == StoredWait.Condition))
         {
             // An edit of a process that is still in this wait repeats no earlier work.
-            back.Timers.Add(TimerOf(StepRunner.CheckTimer, endsDelay: false, keepsWait && given is null ? now : state.StepSince));
+            bool isEdit = keepsWait && given is null;
+            TimerRow check = TimerOf(StepRunner.CheckTimer, endsDelay: false, isEdit ? now : state.StepSince);
+            check.FirstRun = isEdit ? FirstRuns.None : null;
+            back.Timers.Add(check);
         }
 
         if (lacksDelay && Array.Find(waits, wait => wait.Kind == StoredWait.Delay) is { } delay)
@@ -67,18 +70,39 @@ internal static class ProcessRepair
             back.Timers.Add(TimerOf(StepRunner.DelayTimer, endsDelay: true, due));
         }
 
-        return back;
+        return keepsWait ? back : WithEarlyEnd(back, state);
 
         TimerRow TimerOf(string name, bool endsDelay, DateTimeOffset? due) => new()
         {
             Name = name,
             Message = type.HandlerNamed(StepDue.MessageName).Encode(new StepDue(endsDelay)),
-            Due = (ulong)Math.Max(1, due?.ToUnixTimeMilliseconds() ?? 0),
+            Due = ToMilliseconds(due),
             Cause = EffectIds.Derive(cause ?? EffectIds.OfClock(1, $"{type.Name}/{id}\0{state.StepSince:O}\0{state.StepCount}"), name),
             Token = EffectIds.OwnerOf(key.Span),
             HeadStartMs = WaitCause.Of(state, key) is { IsLegacy: false } ? HeadStart.PutBackMark : 0,
         };
     }
+
+    /// <summary>Another wait that leads to the delay's step may have run that long before the delay is due.</summary>
+    private static PutBack? WithEarlyEnd(PutBack? line, ProcessState state)
+    {
+        StoredWait[] waits = StoredWait.AllOf(state);
+        string? step = Array.Find(waits, wait => wait.Kind == StoredWait.Delay)?.Then;
+        if (line is null || waits.Count(wait => wait.Then == step) < 2)
+        {
+            return line;
+        }
+
+        PutBack marked = line.Clone();
+        foreach (TimerRow delay in marked.Timers.Where(timer => timer.Name == StepRunner.DelayTimer))
+        {
+            delay.FirstRun = new TimeRange { From = Math.Min(ToMilliseconds(state.StepSince), delay.FirstRun?.From ?? delay.Due) };
+        }
+
+        return marked;
+    }
+
+    private static ulong ToMilliseconds(DateTimeOffset? time) => (ulong)Math.Max(1, time?.ToUnixTimeMilliseconds() ?? 0);
 
     /// <summary>The timer lets the process ask again for what the line does not bring along.</summary>
     private static PutBack WithResumption(PutBack given, TimerRow timer)

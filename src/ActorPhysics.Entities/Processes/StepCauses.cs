@@ -49,8 +49,6 @@ internal sealed class StepCauses
 
     private bool IsStoredWaitLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
 
-    private bool IsNewWaitLegacy => _context.Source.RepeatsLegacy;
-
     /// <summary>Call before the stored wait's step runs, or is put off.</summary>
     public void OnEnded(StoredWait wait)
     {
@@ -83,7 +81,7 @@ internal sealed class StepCauses
     /// <summary>A condition that holds at once may hold only later when the work is done again, so both give the same cause.</summary>
     public void OnPassed(Step step, StepMethod next)
     {
-        if (step.Next is null && IsNewWaitLegacy)
+        if (step.Next is null && _context.Source.RepeatsLegacy)
         {
             RaiseDoubt(lengthMs: 0);
         }
@@ -135,7 +133,7 @@ internal sealed class StepCauses
         {
             _ when !HasMoved && !_hasEnded => _stored,
             null => new WaitCause(StoredCause.Create(_context), HasEnded: !HasMoved, IsLegacy: false),
-            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, IsNewWaitLegacy),
+            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, _context.Source.RepeatsLegacy),
         };
         wait?.StoreIn(State, _entity);
     }

@@ -72,6 +72,9 @@ internal static class EntityRequests
     /// <summary>From this version on, a put-back keeps what its export knows about the ids of its work, and holds messages in doubt.</summary>
     public const int PutBackMarksVersion = 15;
 
+    /// <summary>From this version on, work that a put-back repeats knows when it may first have run.</summary>
+    public const int FirstRunsVersion = 16;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 

@@ -16,7 +16,7 @@ public sealed class PutBackKeysTests
     private const ulong HourMs = 3_600_000;
     private const ulong WeekMs = 7 * 24 * HourMs;
     private const int Released = EntityRequests.ProcessVersion;
-    private const int Current = EntityRequests.PutBackMarksVersion;
+    private const int Current = EntityRequests.FirstRunsVersion;
 
     private static readonly ulong Doubt = HeadStart.InDoubt(KeyDoubt.Order, 3 * HourMs);
 
@@ -174,6 +174,7 @@ public sealed class PutBackKeysTests
     [InlineData(Current, HourMs, 0, false)]
     [InlineData(Current, WeekMs, 0, true)]
     [InlineData(Current, HourMs, WeekMs, true)]
+    [InlineData(EntityRequests.PutBackMarksVersion, HourMs, WeekMs, true)]
     [InlineData(EntityRequests.LongCallsVersion, WeekMs, 0, false)]
     public void A_repeated_message_is_held_if_its_receiver_may_have_forgotten_it(int importer, ulong afterMs, ulong pauseMs, bool isHeld)
     {

@@ -194,9 +194,7 @@ internal sealed class TestShard : INodeCapacity
     public void End(Attempt attempt, AttemptResult result) =>
         Scheduler.End(attempt, result, MonotonicTime.FromMilliseconds((long)_elapsedMs), new LogTime(Now));
 
-    public Origin OriginOf(Attempt attempt) =>
-        attempt.Item.Call.Origin
-        ?? new Origin { Receipt = EffectIds.ReceiptOf(attempt.Item), SentAt = attempt.Item.SentAt, HeadStartMs = attempt.HeadStartMs };
+    public Origin OriginOf(Attempt attempt) => attempt.Item.Call.Origin ?? attempt.ToOrigin();
 
     /// <summary>The entity handles a timer or a message.</summary>
     public Verdict Handle(Attempt attempt, Outcome? outcome = null)

@@ -129,13 +129,15 @@ internal static class DeadLetters
 
         // Whoever forces a held job has decided about its calls. A shard without the upgrade may have a replica of release 0.5.0.
         bool endsDoubt = isForced && dead.IsInDoubt && tables.Catalog.KeysUpgrade is not null;
+        ulong putBackMark = former.FirstRun is null ? 0 : headStart & HeadStart.PutBackMark;
         tables.Lanes.Add(context, entity, new OwedItem
         {
             Id = former.Id,
             Queue = former.Queue,
             LimitKey = former.LimitKey,
             Call = former.Call,
-            HeadStartMs = endsDoubt ? HeadStart.WithoutDoubt(headStart) : headStart,
+            HeadStartMs = endsDoubt ? HeadStart.WithoutDoubt(headStart) | putBackMark : headStart,
+            FirstRun = former.FirstRun,
             HeldAs = former.HeldAs,
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 

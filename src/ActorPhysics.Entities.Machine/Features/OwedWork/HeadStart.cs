@@ -84,11 +84,11 @@ internal static class HeadStart
         return Join(tables.Catalog.KeysUpgrade, timer.HeadStartMs, restored, timer.Token, timer.Due);
     }
 
-    /// <summary>What a firing passes on. That of a put-back tells its messages their age, so it includes any pause of the timer.</summary>
+    /// <summary>What a firing passes on. A put-back of version 15 tells its messages their age by it, so it includes any pause.</summary>
     public static ulong OfFiring(EntityTables tables, TimerRow timer, in ApplyContext context)
     {
         ulong headStart = Of(tables, timer, context.Time);
-        return context.MachineVersion >= EntityRequests.PutBackMarksVersion && IsOfPutBack(headStart)
+        return context.MachineVersion >= EntityRequests.PutBackMarksVersion && IsOfPutBack(headStart) && timer.FirstRun is null
             ? Combine(headStart, context.Time.MillisecondsSince(new LogTime(timer.Due)))
             : headStart;
     }

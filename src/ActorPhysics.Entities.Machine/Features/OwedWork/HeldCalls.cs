@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -18,7 +19,7 @@ internal static class HeldCalls
     /// <param name="call">It has its place in its lane, and is not stored yet.</param>
     public static void HoldIfInDoubt(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem call)
     {
-        if (!MustHold(tables, context.MachineVersion, entity, call))
+        if (!MustHold(tables, context, entity, call))
         {
             KeepFirstAge(tables, context, entity, call);
             return;
@@ -86,14 +87,16 @@ internal static class HeldCalls
         }
     }
 
-    private static bool MustHold(EntityTables tables, int machineVersion, ReadOnlySpan<byte> entity, OwedItem item)
+    private static bool MustHold(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {
+        int machineVersion = context.MachineVersion;
+
         // A replica of version 14 takes the mark of a put-back for a doubt.
         bool isInDoubt = HeadStart.DoubtOf(item.HeadStartMs) != KeyDoubt.None
             || (machineVersion == EntityRequests.LongCallsVersion && HeadStart.IsOfPutBack(item.HeadStartMs));
         if (OwedQueues.IsOfEntities(item.Queue))
         {
-            return (isInDoubt || AgeOfRepeat(item) >= Receipts.KeyLifetimeMs) && LeavesPutBack(tables, machineVersion, entity, item);
+            return (isInDoubt || AgeOfRepeat(item, context.Time) >= Receipts.KeyLifetimeMs) && LeavesPutBack(tables, machineVersion, entity, item);
         }
 
         // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
@@ -108,15 +111,17 @@ internal static class HeldCalls
     /// How long ago a message that a put-back repeats may first have been sent; 0 for other work. An exported question knows its time, and the
     /// runtime's own messages can be repeated at any age.
     /// </summary>
-    private static ulong AgeOfRepeat(OwedItem item) =>
-        HeadStart.IsOfPutBack(item.HeadStartMs) && item is { Queue: OwedQueues.Messages, SentAt: 0, Call.Message.Name: not ['$', ..] }
-            ? HeadStart.LengthOf(item.HeadStartMs)
-            : 0;
+    private static ulong AgeOfRepeat(OwedItem item, LogTime now) => item switch
+    {
+        not { Queue: OwedQueues.Messages, SentAt: 0, Call.Message.Name: not ['$', ..] } => 0,
+        { FirstRun: { } first } => Math.Max(1, now.MillisecondsSince(new LogTime(first.From))),
+        _ => HeadStart.IsOfPutBack(item.HeadStartMs) ? HeadStart.LengthOf(item.HeadStartMs) : 0,
+    };
 
     /// <summary>A repeated message may wait until its receiver has forgotten the first time. By its first age, the receiver then says so.</summary>
     private static void KeepFirstAge(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {
-        if (AgeOfRepeat(item) is > 0 and var ageMs && LeavesPutBack(tables, context.MachineVersion, entity, item))
+        if (AgeOfRepeat(item, context.Time) is > 0 and var ageMs && LeavesPutBack(tables, context.MachineVersion, entity, item))
         {
             item.SentAt = context.Time.UnixMilliseconds - Math.Min(ageMs, context.Time.UnixMilliseconds);
         }

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Machine;
@@ -6,12 +7,15 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Gives ids to the timers, messages and calls of one outcome.</summary>
 /// <param name="cause">The timer's firing or the message that was handled. Null for a client's call, whose consequences are named by their
 /// entry.</param>
-internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong headStartMs = 0)
+internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong headStartMs = 0, TimeRange? firstRun = null)
 {
     private Dictionary<(ByteString Cause, string Label), int>? _places;
 
     /// <summary>The <see cref="HeadStart"/> of the cause.</summary>
     public ulong HeadStartMs => headStartMs;
+
+    /// <summary>Of the cause: see <see cref="FirstRuns"/>.</summary>
+    public TimeRange? FirstRun => firstRun;
 
     /// <summary>Places are counted for each label, so a build that adds a call of another type leaves the keys of the others as they were.</summary>
     /// <param name="label">The target and the type.</param>

@@ -46,7 +46,13 @@ internal static class Questions
         EntityTables tables, in ApplyContext context, ByteString sender, EntityRow row, OwedItem answers, IList<Send> questions, OutcomeIds ids)
     {
         ulong gather = tables.Tick(context.Time);
-        tables.Put(GatherKeyOf(sender.Span, gather), new GatherRow { Item = answers, Missing = (uint)questions.Count });
+        var waiting = new GatherRow { Item = answers, Missing = (uint)questions.Count };
+        if (context.MachineVersion >= EntityRequests.FirstRunsVersion)
+        {
+            waiting.Doubts = 0;
+        }
+
+        tables.Put(GatherKeyOf(sender.Span, gather), waiting);
         for (int place = 0; place < questions.Count; place++)
         {
             OwedItem item = Sends.ItemOf(context, sender, questions[place], ids);
@@ -134,6 +140,12 @@ internal static class Questions
             part.Answer.Failure = $"The request took effect, but all replies together have more than {EntityRequests.MaxValueBytes} bytes.";
         }
 
+        ulong headStart = HeadStart.Of(tables, question, context.Time);
+        if (gather.HasDoubts && HeadStart.DoubtOf(headStart) is not KeyDoubt.None and var doubt)
+        {
+            gather.Doubts = HeadStart.Combine(gather.Doubts, HeadStart.InDoubt(doubt, HeadStart.LengthOf(headStart)));
+        }
+
         gather.ReplyBytes += part.Answer.Body.Length;
         tables.Put([.. key, .. StreamKeys.Number(question.GatherPlace)], part);
         if (--gather.Missing > 0)
@@ -150,7 +162,7 @@ internal static class Questions
 
         tables.Store.DeleteRange(key, EntityKeys.After(key));
         answers.Since = context.Time.UnixMilliseconds;
-        answers.HeadStartMs = HeadStart.Of(tables, question, context.Time);
+        answers.HeadStartMs = HeadStart.Combine(headStart, gather.Doubts);
         answers.AfterErasure = ErasedWork.MarkOf(tables, entity, question);
         tables.Lanes.Add(context, entity, answers);
     }

@@ -48,9 +48,9 @@ internal static class Sends
     }
 
     public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
-        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs));
+        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
 
-    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs) => new()
+    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs, TimeRange? firstRun) => new()
     {
         Id = id,
         Queue = QueueOf(send),
@@ -61,6 +61,7 @@ internal static class Sends
         IsUnordered = send.IsUnordered,
         LimitKey = send.LimitKey,
         HeadStartMs = headStartMs,
+        FirstRun = firstRun,
         AfterErasure = send.AfterErasure,
     };
 
@@ -145,6 +146,7 @@ internal static class Sends
             Call = new EntityCall { Key = ByteString.CopyFrom(entity), Message = answer },
             Since = context.Time.UnixMilliseconds,
             HeadStartMs = HeadStart.Of(tables, item, context.Time),
+            FirstRun = item.FirstRun,
             AfterErasure = ErasedWork.MarkOf(tables, entity, item),
         };
 
@@ -168,7 +170,7 @@ internal static class Sends
         if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
         {
             tables.Lanes.RemoveFollower(key, follower);
-            bool mayHaveHappened = follower.IsInherited || HeadStart.Of(tables, follower, context.Time) > 0;
+            bool mayHaveHappened = follower.IsInherited || follower.FirstRun is not null || HeadStart.Of(tables, follower, context.Time) > 0;
             Conclude(tables, context, EntityKeys.EntityOf(key), follower, SettlementOf(follower, ending, mayHaveHappened));
             return;
         }

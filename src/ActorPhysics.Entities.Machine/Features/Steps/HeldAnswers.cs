@@ -37,15 +37,15 @@ internal static class HeldAnswers
         if (item.UnsentAnswers is { } rest)
         {
             item.UnsentAnswers = null;
-            SendPage(tables, context, item.Call.Key, rest, item.AfterErasure, HeadStart.Of(tables, item, context.Time));
+            var ids = new OutcomeIds(context, cause: null, HeadStart.Of(tables, item, context.Time), item.FirstRun);
+            SendPage(tables, context, item.Call.Key, rest, item.AfterErasure, ids);
         }
     }
 
     public static void SendPage(
-        EntityTables tables, in ApplyContext context, ByteString entity, UnsentAnswers rest, uint afterErasure, ulong headStartMs)
+        EntityTables tables, in ApplyContext context, ByteString entity, UnsentAnswers rest, uint afterErasure, OutcomeIds ids)
     {
         ItemPage page = ItemRows.Read(tables, entity.Span, new ReadItems { Collection = rest.Map.Id, From = rest.From, Limit = AnswersPerPage });
-        var ids = new OutcomeIds(context, cause: null, headStartMs);
         List<OwedItem> answers = [];
         foreach (Item item in page.Items.Where(IsOne))
         {

@@ -49,6 +49,7 @@ internal static class ExportedTimers
             timer.Cause = EffectIds.Adopt(timer.Cause, timer.Token, entity);
             ulong overdueMs = context.Time.MillisecondsSince(new LogTime(timer.Due));
             timer.HeadStartMs = ExportedHeadStarts.PutBack(tables, context, timer.HeadStartMs, overdueMs);
+            timer.FirstRun = FirstRuns.OfPutBack(context, timer.FirstRun, timer.Due);
             TimerRows.Replace(tables, entity, timer, context.Time);
         }
     }
@@ -64,5 +65,6 @@ internal static class ExportedTimers
         Cause = EffectIds.CauseOf(entity, timer),
         Token = EffectIds.OwnerOf(entity),
         HeadStartMs = headStart,
+        FirstRun = timer.FirstRun,
     };
 }

@@ -80,6 +80,11 @@ internal static class TimerFirings
 
             // The next period has a new token, so this firing can take effect only as a message.
             firing.Call = new EntityCall { Key = firing.Call.Key, Message = firing.Call.Message };
+            if (context.MachineVersion >= EntityRequests.FirstRunsVersion)
+            {
+                firing.HeadStartMs = HeadStart.Of(tables, timer, context.Time);
+                firing.FirstRun = timer.FirstRun;
+            }
         }
 
         timer.IsDead = !repeats;

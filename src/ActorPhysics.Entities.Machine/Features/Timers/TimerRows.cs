@@ -62,7 +62,9 @@ internal static class TimerRows
         }
 
         ulong due = nextDue != 0 ? nextDue : timer.Due + (((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs);
-        timer.HeadStartMs -= Math.Min(timer.HeadStartMs, new LogTime(due).MillisecondsSince(new LogTime(timer.Due)));
+        ulong laterMs = new LogTime(due).MillisecondsSince(new LogTime(timer.Due));
+        timer.HeadStartMs -= Math.Min(timer.HeadStartMs, laterMs);
+        timer.FirstRun = FirstRuns.After(timer.FirstRun, laterMs);
         timer.Due = due;
 
         // The rows of earlier versions have neither a cause nor this time.

@@ -10,7 +10,8 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 internal sealed class Inspector(Site site)
 {
     /// <summary>Waits until no entity has work left, and no message or call is on its way.</summary>
-    public async Task UntilAtRestAsync()
+    /// <param name="freeHeld">Lets the work go on that waits for an operator.</param>
+    public async Task UntilAtRestAsync(Func<Task> freeHeld)
     {
         Row[] rows = [];
         string outbox = "";
@@ -25,6 +26,7 @@ internal sealed class Inspector(Site site)
                 return false;
             }
 
+            await freeHeld();
             outbox = await site.OutboxAsync("--json");
             return (long)JsonNode.Parse(outbox)!["pending"]! == 0 && Enumerable.SequenceEqual(rows, await ReadRowsAsync());
         }

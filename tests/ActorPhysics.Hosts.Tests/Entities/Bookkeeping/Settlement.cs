@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
-/// <summary>Settles what erasures have left among the dead letters, as docs/guide/entities-erasure.md tells an operator to.</summary>
+/// <summary>Settles what erasures and put-backs have left among the dead letters, as the manual tells an operator to.</summary>
 internal sealed class Settlement(Site site, Clients clients, Inspector inspector)
 {
     private const string Erasures = "$erasures";
@@ -20,22 +20,26 @@ internal sealed class Settlement(Site site, Clients clients, Inspector inspector
             }
         }
 
-        await inspector.UntilAtRestAsync();
+        await inspector.UntilAtRestAsync(ForceHeldBookingsAsync);
         foreach (DeadLetter letter in (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures))
         {
             await site.Cluster.SucceedsAsync("outbox", "requeue", letter.Id);
         }
 
-        await inspector.UntilAtRestAsync();
+        await inspector.UntilAtRestAsync(ForceHeldBookingsAsync);
         foreach (string customer in unfinished)
         {
             await site.Entities.Get<Customer>(customer).AskAsync(new Forget(InOneCommit: true));
         }
 
         await site.OutboxAsync("drop", "--destination", Erasures);
-        await inspector.UntilAtRestAsync();
+        await inspector.UntilAtRestAsync(ForceHeldBookingsAsync);
         Assert.Empty(await ReadDeadLettersAsync());
     }
+
+    /// <summary>A booking sends them in a fixed order, so the ledger must recognize them. Any other hold fails the run.</summary>
+    private async Task ForceHeldBookingsAsync() =>
+        await site.OutboxAsync("requeue", "--force", "--reason", $"{nameof(Book)}: Held: it repeats one of several requests");
 
     /// <summary>Leaves out the notices of the schedule, whose times change with each build.</summary>
     private async Task<DeadLetter[]> ReadDeadLettersAsync() =>

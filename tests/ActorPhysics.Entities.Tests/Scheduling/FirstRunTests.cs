@@ -1,0 +1,254 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>A put-back's message is held once its receiver may have forgotten it, wherever its causes have waited.</summary>
+public sealed class FirstRunTests
+{
+    private const string Loan = "loan/a";
+    private const ulong HourMs = 3_600_000;
+    private const ulong WeekMs = 7 * 24 * HourMs;
+
+    private TestShard _shard = new(EntityRequests.FirstRunsVersion);
+
+    public enum Detour
+    {
+        Call,
+        OwnMessage,
+        AskAll,
+        Restore,
+        ForcedRequeue,
+        PutBackOfCall,
+        PutBackOfTimer,
+        GivenUpPeriod,
+    }
+
+    public static IEnumerable<object[]> Detours =>
+        from detour in Enum.GetValues<Detour>()
+        from isLong in new[] { false, true }
+        select new object[] { detour, isLong };
+
+    [Theory]
+    [MemberData(nameof(Detours))]
+    public void A_message_has_the_age_of_its_first_run_after_any_detour(Detour detour, bool isLong)
+    {
+        PutBackTimer(overdueMs: HourMs, periodMs: detour == Detour.GivenUpPeriod ? 9 * WeekMs : 0);
+        Take(detour);
+        _shard.Wait(isLong ? WeekMs : HourMs);
+
+        _shard.Handle(NextOfLoan(), Sending(Message("wallet/a")));
+
+        AssertPayment(isLong ? null : Start);
+    }
+
+    [Theory]
+    [InlineData(30, 20, null)]
+    [InlineData(10, 5, 5u)]
+    [InlineData(30, 31, 61u)]
+    public void A_delay_leaves_the_age_as_it_is_unless_it_outlasts_the_lost_time(uint overdueHours, uint delayHours, uint? sentAtHour)
+    {
+        PutBackTimer(overdueHours * HourMs);
+        _shard.Handle(NextOfLoan(), Setting(Timer("later", _shard.Now + (delayHours * HourMs))));
+        _shard.Wait(delayHours * HourMs);
+
+        _shard.Handle(NextOfLoan(), Sending(Message("wallet/a")));
+
+        AssertPayment(Start + (sentAtHour * HourMs));
+    }
+
+    [Fact]
+    public void The_next_period_of_a_timer_is_new_work()
+    {
+        PutBackTimer(WeekMs, periodMs: HourMs);
+        _shard.Handle(NextOfLoan());
+        _shard.Wait(HourMs);
+
+        _shard.Handle(NextOfLoan(), Sending(Message("wallet/a")));
+
+        Assert.True(Assert.Single(_shard.Plan()).IsFirst);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_clients_call_repeats_work_only_if_it_takes_over_from_a_timer(bool takesOver)
+    {
+        PutBackTimer(WeekMs);
+        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
+        var next = new TimerRow(Timer("pay", _shard.Now + HourMs)) { KeepsCause = takesOver };
+
+        _shard.Commit(Loan, new Outcome { Origin = new Origin { Caller = 1, Sequence = 1 }, Timers = { next }, Sends = { Message("wallet/a") } });
+
+        AssertPayment(takesOver ? null : _shard.Now);
+    }
+
+    [Theory]
+    [InlineData(DeadLetterAction.Drop, 1)]
+    [InlineData(DeadLetterAction.ForceRequeue, 0)]
+    public void The_answers_to_several_questions_keep_the_doubt_of_one_that_was_dropped(DeadLetterAction action, int held)
+    {
+        PutBackTimer(HourMs);
+        var doubtful = new Send(Question("bank/a")) { HeadStartMs = HeadStart.InDoubt(KeyDoubt.Order) };
+        _shard.Handle(NextOfLoan(), Sending(new Send(Message(Loan)) { Questions = { doubtful, Question("bank/b") } }));
+        _shard.ChangeDead(action);
+
+        _shard.Handle(NextOfLoan(), Sending(Call("cards")));
+
+        Assert.Equal((1, held), (_shard.Queue("cards").Pending, _shard.Queue("cards").Dead));
+    }
+
+    [Theory]
+    [InlineData(true, StepRunner.CheckTimer, false)]
+    [InlineData(false, StepRunner.CheckTimer, true)]
+    [InlineData(false, StepRunner.DelayTimer, true)]
+    public async Task A_wait_may_have_ended_at_its_start_unless_the_process_is_only_edited(bool isEdit, string timer, bool isHeld)
+    {
+        var types = new EntityTypes();
+        types.Add(typeof(Offer), "loan");
+        EntityType type = types.Require("loan");
+        Message open = type.HandlerOf(new Open()).Encode(new Open());
+        var services = new HandlerServices(Application: null, TimeProvider.System);
+        (Outcome opened, _) = await type.RunAsync("a", new StoredState(ByteString.Empty), open, services, now: Now());
+        _shard.Wait(WeekMs);
+        PutBack line = ProcessRepair.Complete(type, "a", isEdit ? opened.State : ByteString.Empty, opened.State, given: null, Now())!;
+        _shard.Commit(Loan, new Outcome { PutBack = new PutBack { Timers = { line.Timers.Single(each => each.Name == timer) } } });
+        _shard.Wait(2 * WeekMs);
+
+        _shard.Handle(NextOfLoan(), Sending(Message("wallet/a")));
+
+        AssertPayment(isHeld ? null : _shard.Now);
+
+        DateTimeOffset Now() => DateTimeOffset.FromUnixTimeMilliseconds((long)_shard.Now);
+    }
+
+    [Fact]
+    public void A_shard_of_version_15_stores_what_a_replica_would_that_knows_no_first_runs()
+    {
+        Assert.Equal(RowsAfter(null), RowsAfter(new TimeRange { From = 1, To = Start }));
+
+        static List<string> RowsAfter(TimeRange? firstRun)
+        {
+            var shard = new TestShard(EntityRequests.PutBackMarksVersion);
+            var timer = new TimerRow(Timer("pay", Start + 1)) { FirstRun = firstRun };
+            shard.Commit("loan/b", new Outcome { Origin = new Origin { FirstRun = firstRun }, Timers = { timer }, Sends = { Call("cards") } });
+            PutBack line = shard.Export("loan/b");
+            line.Timers[0].FirstRun = firstRun;
+            line.Awaited[0].FirstRun = firstRun;
+            shard.Commit(Loan, new Outcome { PutBack = line });
+            var page = new PutBackPage { Token = 1, Number = 1, StagedTimers = { line.Timers } };
+            Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = ByteString.CopyFromUtf8(Loan), PutBackPage = page }));
+
+            List<string> rows = [];
+            for (var row = shard.Machine.Tables.Store.Scan([0], [byte.MaxValue]); row.MoveNext();)
+            {
+                rows.Add(Convert.ToHexString(row.Value));
+            }
+
+            return rows;
+        }
+    }
+
+    private static Send Question(string to) => new(Message(to)) { WantsAnswer = true, Deadline = Start + (9 * WeekMs) };
+
+    private void PutBackTimer(ulong overdueMs, ulong periodMs = 0)
+    {
+        _shard.Commit(Loan, Setting(Timer("pay", Start, periodMs)));
+        PutBackAfter(overdueMs);
+    }
+
+    private void PutBackAfter(ulong pauseMs)
+    {
+        PutBack line = _shard.Export(Loan);
+        _shard = new TestShard(EntityRequests.FirstRunsVersion) { Now = _shard.Now + pauseMs };
+        _shard.Commit(Loan, new Outcome { PutBack = line });
+        _shard.Wait(0);
+    }
+
+    /// <summary>Leaves work pending that follows from the timer.</summary>
+    private void Take(Detour detour)
+    {
+        Outcome? outcome = detour switch
+        {
+            Detour.GivenUpPeriod => null,
+            Detour.Call or Detour.PutBackOfCall => Sending(Call("cards")),
+            Detour.AskAll => Sending(new Send(Message(Loan)) { Questions = { Question("bank/a"), Question("bank/b") } }),
+            Detour.PutBackOfTimer => Setting(Timer("again", _shard.Now)),
+            _ => Sending(Message(Loan)),
+        };
+        if (outcome is not null)
+        {
+            _shard.Handle(NextOfLoan(), outcome);
+        }
+
+        switch (detour)
+        {
+            case Detour.Restore:
+                _shard = _shard.Restore(incarnation: 8);
+                break;
+            case Detour.PutBackOfCall or Detour.PutBackOfTimer:
+                PutBackAfter(HourMs);
+                break;
+            case Detour.ForcedRequeue or Detour.GivenUpPeriod:
+                AttemptResult dead = AttemptResult.Dead("It hangs.");
+                dead.Settlement.IsInDoubt = true;
+                _shard.End(NextOfLoan(), dead);
+                Assert.Empty(_shard.Plan());
+                Assert.Equal(1, _shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
+                break;
+            default:
+                break;
+        }
+    }
+
+    /// <summary>Answers any requests first.</summary>
+    private Attempt NextOfLoan()
+    {
+        List<Attempt> attempts = _shard.Plan();
+        if (attempts is [{ Item.Call.AnswerToken: 0 } own])
+        {
+            return own;
+        }
+
+        foreach (Attempt request in attempts)
+        {
+            AttemptResult answered = AttemptResult.Done();
+            answered.Settlement.Answer = new ServiceAnswer { Body = ByteString.Empty };
+            _shard.End(request, answered);
+        }
+
+        return Assert.Single(_shard.Plan());
+    }
+
+    /// <param name="sentAt">Null if the message to the wallet must be held.</param>
+    private void AssertPayment(ulong? sentAt)
+    {
+        Assert.Equal(sentAt, _shard.Plan().SingleOrDefault()?.Item.SentAt);
+        Assert.Equal((1, sentAt is null ? 1 : 0), (_shard.Queue(OwedQueues.Messages).Pending, _shard.Queue(OwedQueues.Messages).Dead));
+    }
+
+    internal sealed record Open;
+
+    internal sealed class OfferState : ProcessState
+    {
+        public bool IsSigned { get; set; }
+    }
+
+    internal sealed class Offer : Process<OfferState>
+    {
+        public void Handle(Open _) => MoveTo(Wait);
+
+        private bool IsSigned() => State.IsSigned;
+
+        private Step Wait() => When(IsSigned, then: Close).Or(After(TimeSpan.FromDays(14), then: Close));
+
+        private Step Close() => End();
+    }
+}
