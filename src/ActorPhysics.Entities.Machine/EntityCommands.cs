@@ -230,11 +230,15 @@ internal static class EntityCommands
         }
     }
 
-    private static OutcomeIds IdsOf(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Outcome outcome) => outcome.Origin switch
+    private static OutcomeIds IdsOf(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Outcome outcome)
     {
-        { TimerToken: not 0 } origin when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
-            new(context, EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, context), timer.FirstRun),
-        { Caller: 0 } origin => new(context, EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs, FirstRuns.Admit(context, origin.FirstRun)),
-        _ => new(context, cause: null, firstRun: FirstRuns.OfReplacedTimer(tables, entity, outcome)),
-    };
+        (ByteString? cause, ulong headStart, TimeRange? firstRun) = outcome.Origin switch
+        {
+            { TimerToken: not 0 } origin when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
+                (EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, context), timer.FirstRun),
+            { Caller: 0 } origin => (EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs, origin.FirstRun),
+            _ => default,
+        };
+        return new OutcomeIds(context, cause, headStart, FirstRuns.OfOutcome(tables, entity, outcome, firstRun));
+    }
 }

@@ -149,7 +149,8 @@ internal sealed class Batch(
                 }
             }
 
-            outcome.Origin = _running.Call.Origin;
+            Origin? origin = _running.Call.Origin;
+            outcome.Origin = MachineVersion < EntityRequests.FirstRunsVersion ? RepeatedWork.WithoutFirstRun(origin) : origin;
             Commit.Outcomes.Add(outcome);
             Results.Add((outcome.Reply, fault, outcome.HasState || outcome.HasPatch ? State.Bytes.Length : 0));
             bytes += outcome.CalculateSize();

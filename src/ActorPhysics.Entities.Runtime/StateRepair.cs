@@ -51,7 +51,13 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         Outcome outcome = Repair.PutBack is null ? new Outcome { Reply = reply, State = after } : PutBackOf(reply, after);
         if (types.Find(call.Key.Span) is { IsProcess: true } type)
         {
-            outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now);
+            outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now, marks.Restores.WasPutBack);
+        }
+
+        // A new shard has version 1 for a moment.
+        for (int i = 0; i < outcome.PutBack?.Timers.Count && machineVersion is > 1 and < EntityRequests.FirstRunsVersion; i++)
+        {
+            outcome.PutBack.Timers[i].FirstRun = null;
         }
 
         if (outcome.PutBack is not null && version != 0)

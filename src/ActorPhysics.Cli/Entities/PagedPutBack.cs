@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -63,7 +64,15 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
     public async Task StageAsync(CancellationToken cancellation)
     {
         _hasStagedTimers = !HasAllTimersInHead && await ReadMachineVersionAsync(cancellation) >= EntityRequests.KeptStateVersion;
-        foreach (List<TimerRow> timers in PagesOf(_hasStagedTimers ? contents.Timers : []))
+        List<TimerRow> staged = _hasStagedTimers ? [.. contents.Timers] : [];
+        if (staged.Find(timer => timer.Name == StepRunner.DelayTimer) is { } delay)
+        {
+            // The node judges the delay of a process together with its state.
+            staged.Remove(delay);
+            Head.Timers.Add(delay);
+        }
+
+        foreach (List<TimerRow> timers in PagesOf(staged))
         {
             Head.IsStaged = true;
             await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, StagedTimers = { timers } }, cancellation);

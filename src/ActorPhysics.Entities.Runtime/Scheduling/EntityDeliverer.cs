@@ -210,6 +210,11 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         {
             return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
         }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Origin.FirstRun is not null)
+        {
+            // The receiver's leader runs an earlier release. The time of sending still tells it the message's age.
+            return await SendAsync(new EntityCall(call) { Origin = RepeatedWork.WithoutFirstRun(call.Origin) }, timeout).ConfigureAwait(false);
+        }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Settles is not null)
         {
             // The receiver has moved to a shard whose leader runs an earlier release.
@@ -251,7 +256,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
     {
         try
         {
-            var close = new EntityRequest { Key = call.Key, Close = call.Origin };
+            var close = new EntityRequest { Key = call.Key, Close = RepeatedWork.WithoutFirstRun(call.Origin) };
             Reply<ReadOnlyMemory<byte>> verdict =
                 await caller.AskShardAsync(close, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
             return (Verdict)verdict.Result.Span[0] switch

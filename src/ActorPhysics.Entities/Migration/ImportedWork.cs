@@ -15,7 +15,7 @@ internal static class ImportedWork
     /// <exception cref="RefusedException">The shard would ignore the line's marks.</exception>
     public static void RequireSameKeys(PutBack line, int machineVersion)
     {
-        if (machineVersion is > 1 and < EntityRequests.PutBackMarksVersion && IsOfUpgradedShard(line))
+        if (machineVersion is > 1 and < EntityRequests.FirstRunsVersion && IsOfUpgradedShard(line))
         {
             throw new RefusedException("Its timers or requests are from an upgraded cluster, and could get other idempotency keys here. "
                 + "Import it once all nodes are upgraded.");

@@ -13,10 +13,12 @@ internal static class ProcessRepair
 
     /// <summary>Adds the timers that the new state needs. A state that waits is always put back, so that it gets answers a second time.</summary>
     /// <param name="given">What the line has beside its state; null if nothing.</param>
+    /// <param name="wasPutBack">If so, even the present wait may have ended once.</param>
     /// <exception cref="RefusedException">
     /// The process would never move, would repeat a step under new idempotency keys, or would not be in the step that it names.
     /// </exception>
-    public static PutBack? Complete(EntityType type, string id, ByteString before, ByteString after, PutBack? given, DateTimeOffset now)
+    public static PutBack? Complete(
+        EntityType type, string id, ByteString before, ByteString after, PutBack? given, DateTimeOffset now, bool wasPutBack = false)
     {
         var state = (ProcessState)type.Read(id, after);
         ProcessState? former = TryRead(type, id, before);
@@ -40,7 +42,7 @@ internal static class ProcessRepair
 
         if (waits is [] || given is { ReplacesTimers: true })
         {
-            return keepsWait ? given : WithEarlyEnd(given, state);
+            return keepsWait && !wasPutBack ? given : WithEarlyEnd(given, state);
         }
 
         if (!keepsWait && given is null && Array.Exists(waits, wait => wait.Kind == StoredWait.Answer && wait != StoredWait.Unchecked))
@@ -70,7 +72,7 @@ internal static class ProcessRepair
             back.Timers.Add(TimerOf(StepRunner.DelayTimer, endsDelay: true, due));
         }
 
-        return keepsWait ? back : WithEarlyEnd(back, state);
+        return keepsWait && !wasPutBack ? back : WithEarlyEnd(back, state);
 
         TimerRow TimerOf(string name, bool endsDelay, DateTimeOffset? due) => new()
         {

@@ -1,6 +1,8 @@
 using System.IO.Hashing;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Clocks;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -40,12 +42,14 @@ internal sealed class StepCauses
         _cause = _handled;
     }
 
-    /// <summary>Null unless a step has run that may have had other ids the first time.</summary>
+    /// <summary>Null unless a step has run whose work needs a mark that the handled message lacks.</summary>
     public StepDoubt? Doubt { get; private set; }
 
     private ProcessState State => (ProcessState)_context.State;
 
     private bool HasMoved => State.StepCount != _stepCount;
+
+    private ulong WaitsSince => (ulong)Math.Max(0, State.StepSince?.ToUnixTimeMilliseconds() ?? 0);
 
     private bool IsStoredWaitLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
 
@@ -61,6 +65,10 @@ internal sealed class StepCauses
         else if (wait.Kind == StoredWait.Condition ? MayRepeatLegacyWait() : HasLostDelay())
         {
             RaiseDoubt(lengthMs: 0);
+        }
+        else if (hasRival && !_context.Source.MayRepeat && FindLostMsOfRival() is > 0 and var rivalMs)
+        {
+            RaiseDoubt(rivalMs, KeyDoubt.None);
         }
 
         if (!_hasEnded || _stored is null)
@@ -164,7 +172,7 @@ internal sealed class StepCauses
     private ulong? FindLostMs()
     {
         WorkSource source = _context.Source;
-        ulong since = (ulong)Math.Max(0, State.StepSince?.ToUnixTimeMilliseconds() ?? 0);
+        ulong since = WaitsSince;
         if (source.Restores is { WasPutBack: false, RestoredAt: var restoredAt } && since < restoredAt)
         {
             return restoredAt - since;
@@ -173,12 +181,20 @@ internal sealed class StepCauses
         return _stored is not null || source.MayRepeat || source.Restores.WasPutBack ? source.NowMs - Math.Min(source.NowMs, since) : null;
     }
 
+    /// <summary>For how long a lost history may have gone on after another wait led to the same step, under the same ids.</summary>
+    private ulong FindLostMsOfRival() => _context.Source switch
+    {
+        { MachineVersion: < EntityRequests.FirstRunsVersion } => 0,
+        { Restores.RepeatsDelay: true, NowMs: var now } => now - Math.Min(now, WaitsSince),
+        { Restores.RestoredAt: var restoredAt } => WaitsSince + ClockSkew.MaxMs < restoredAt ? restoredAt - WaitsSince : 0,
+    };
+
     /// <summary>A client's own call is new work.</summary>
-    private void RaiseDoubt(ulong lengthMs)
+    private void RaiseDoubt(ulong lengthMs, KeyDoubt doubt = KeyDoubt.Release)
     {
         if (_context.Source.Id is not null)
         {
-            Doubt ??= new StepDoubt(_context.Outcome, lengthMs);
+            Doubt ??= new StepDoubt(_context.Outcome, doubt, lengthMs);
         }
     }
 

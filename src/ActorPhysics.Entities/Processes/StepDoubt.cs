@@ -4,9 +4,10 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Processes;
 
-/// <summary>Is made before a step whose ids are in doubt. What the handler has done until then keeps its ids.</summary>
+/// <summary>Is made before a step that may have run in a lost history. What the handler has done until then gets no mark.</summary>
+/// <param name="doubt">None if the step had the same ids then.</param>
 /// <param name="lengthMs">For how long the former cluster may have gone on after that step.</param>
-internal sealed class StepDoubt(Outcome outcome, ulong lengthMs)
+internal sealed class StepDoubt(Outcome outcome, KeyDoubt doubt, ulong lengthMs)
 {
     private readonly HashSet<object> _certain = new([.. KeyDoubts.SendsOf(outcome), .. outcome.Timers], ReferenceEqualityComparer.Instance);
 
@@ -14,12 +15,12 @@ internal sealed class StepDoubt(Outcome outcome, ulong lengthMs)
     {
         foreach (Send send in KeyDoubts.SendsOf(outcome).Where(send => !send.HasCancel && !_certain.Contains(send)))
         {
-            KeyDoubts.Mark(send, KeyDoubt.Release, lengthMs);
+            KeyDoubts.Mark(send, doubt, lengthMs);
         }
 
         foreach (TimerRow timer in outcome.Timers.Where(timer => timer.Message is not null && !_certain.Contains(timer)))
         {
-            timer.HeadStartMs = HeadStart.InDoubt(KeyDoubt.Release, lengthMs);
+            timer.HeadStartMs = HeadStart.InDoubt(doubt, lengthMs);
         }
     }
 }

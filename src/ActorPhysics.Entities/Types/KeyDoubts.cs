@@ -20,12 +20,12 @@ internal static partial class KeyDoubts
             RemoveSubjects(outcome);
         }
 
-        if (source.MayRepeat)
+        if (source.MayRepeat || RepeatedWork.HasDoubt(outcome))
         {
             MarkKeysByOrder(outcome);
         }
 
-        bool raisesDoubt = RepeatedWork.HasDoubt(outcome);
+        bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);
         bool passesDoubtOn = source.IsInDoubt && outcome.Sends.Count + outcome.Timers.Count > 0;
         if ((raisesDoubt || passesDoubtOn) && source.MachineVersion < EntityRequests.LongCallsVersion)
         {
@@ -44,6 +44,9 @@ internal static partial class KeyDoubts
     /// <param name="lengthMs">For how long the former cluster may have gone on, if that exceeds the head start of the cause.</param>
     public static void Mark(Send send, KeyDoubt doubt, ulong lengthMs = 0) =>
         send.HeadStartMs = HeadStart.Combine(send.HeadStartMs, HeadStart.InDoubt(doubt, lengthMs));
+
+    private static IEnumerable<ulong> HeadStartsOf(Outcome outcome) =>
+        SendsOf(outcome).Select(static send => send.HeadStartMs).Concat(outcome.Timers.Select(static timer => timer.HeadStartMs));
 
     /// <summary>A subject was part of the key only if the former cluster did the work after its own upgrade.</summary>
     private static void RemoveSubjects(Outcome outcome)

@@ -180,7 +180,9 @@ internal static class EntityRequests
             version = Math.Max(version, HasPackedCall(outcome) || LimitKeys.AreIn(outcome) ? LongCallsVersion : needed);
         }
 
-        return command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion : version;
+        return RepeatedWork.HasFirstRun(command) ? FirstRunsVersion
+            : command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion
+            : version;
     }
 
     /// <summary>A leader of an earlier release would send another body for such a call, under the same key.</summary>

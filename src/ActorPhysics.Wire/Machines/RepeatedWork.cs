@@ -17,6 +17,23 @@ internal static class RepeatedWork
         (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.HeadStartMs != 0))
         || (outcome.Sends.Count > 0 && outcome.Sends.Any(HasDoubt));
 
+    /// <summary>Whether it needs <see cref="EntityRequests.FirstRunsVersion"/>.</summary>
+    public static bool HasFirstRun(EntityRequest command)
+    {
+        for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
+        {
+            if (HasFirstRun(command.Commit.Outcomes[i]))
+            {
+                return true;
+            }
+        }
+
+        return command.Close?.FirstRun is not null || HasFirstRun(command.PutBackPage?.Timers) || HasFirstRun(command.PutBackPage?.StagedTimers);
+    }
+
+    /// <summary>The origin of a message as a shard of any version takes it.</summary>
+    public static Origin? WithoutFirstRun(Origin? origin) => origin?.FirstRun is null ? origin : new Origin(origin) { FirstRun = null };
+
     /// <summary>Leaves a handler's work with the ids that an earlier version gives it.</summary>
     public static void RemoveFrom(Outcome outcome)
     {
@@ -33,6 +50,12 @@ internal static class RepeatedWork
             send.Subject = "";
         }
     }
+
+    private static bool HasFirstRun(Outcome outcome) =>
+        outcome.Origin?.FirstRun is not null || HasFirstRun(outcome.Timers) || HasFirstRun(outcome.PutBack?.Timers)
+        || outcome.PutBack?.Awaited.Any(static work => work.FirstRun is not null) == true;
+
+    private static bool HasFirstRun(IList<TimerRow>? timers) => timers is { Count: > 0 } && timers.Any(static timer => timer.FirstRun is not null);
 
     private static bool HasDoubt(Send send) => send.HeadStartMs != 0 || (send.Questions.Count > 0 && send.Questions.Any(HasDoubt));
 

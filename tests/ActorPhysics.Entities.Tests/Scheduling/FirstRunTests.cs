@@ -111,52 +111,117 @@ public sealed class FirstRunTests
     [InlineData(false, StepRunner.DelayTimer, true)]
     public async Task A_wait_may_have_ended_at_its_start_unless_the_process_is_only_edited(bool isEdit, string timer, bool isHeld)
     {
-        var types = new EntityTypes();
-        types.Add(typeof(Offer), "loan");
-        EntityType type = types.Require("loan");
-        Message open = type.HandlerOf(new Open()).Encode(new Open());
-        var services = new HandlerServices(Application: null, TimeProvider.System);
-        (Outcome opened, _) = await type.RunAsync("a", new StoredState(ByteString.Empty), open, services, now: Now());
-        _shard.Wait(WeekMs);
-        PutBack line = ProcessRepair.Complete(type, "a", isEdit ? opened.State : ByteString.Empty, opened.State, given: null, Now())!;
+        PutBack line = (await PutOfferAfterAWeekAsync(isEdit, EntityRequests.FirstRunsVersion)).PutBack;
+        _shard.Wait(1);
         _shard.Commit(Loan, new Outcome { PutBack = new PutBack { Timers = { line.Timers.Single(each => each.Name == timer) } } });
         _shard.Wait(2 * WeekMs);
 
         _shard.Handle(NextOfLoan(), Sending(Message("wallet/a")));
 
         AssertPayment(isHeld ? null : _shard.Now);
-
-        DateTimeOffset Now() => DateTimeOffset.FromUnixTimeMilliseconds((long)_shard.Now);
     }
 
     [Fact]
-    public void A_shard_of_version_15_stores_what_a_replica_would_that_knows_no_first_runs()
+    public void A_new_message_that_leads_to_the_step_of_a_repeated_delay_repeats_that_step()
     {
-        Assert.Equal(RowsAfter(null), RowsAfter(new TimeRange { From = 1, To = Start }));
+        _shard.Commit(Loan, Setting(Timer(StepRunner.DelayTimer, Start + (2 * WeekMs))));
+        PutBack line = _shard.Export(Loan);
+        line.Timers[0].FirstRun = new TimeRange { From = Start };
+        _shard.Wait(WeekMs);
+        _shard.Commit(Loan, new Outcome { PutBack = line });
+        _shard.Commit("bank/a", Sending(Message(Loan)));
 
-        static List<string> RowsAfter(TimeRange? firstRun)
-        {
-            var shard = new TestShard(EntityRequests.PutBackMarksVersion);
-            var timer = new TimerRow(Timer("pay", Start + 1)) { FirstRun = firstRun };
-            shard.Commit("loan/b", new Outcome { Origin = new Origin { FirstRun = firstRun }, Timers = { timer }, Sends = { Call("cards") } });
-            PutBack line = shard.Export("loan/b");
-            line.Timers[0].FirstRun = firstRun;
-            line.Awaited[0].FirstRun = firstRun;
-            shard.Commit(Loan, new Outcome { PutBack = line });
-            var page = new PutBackPage { Token = 1, Number = 1, StagedTimers = { line.Timers } };
-            Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = ByteString.CopyFromUtf8(Loan), PutBackPage = page }));
+        _shard.Handle(NextOfLoan(), Sending(new Send(Message("wallet/a")) { Cause = line.Timers[0].Cause }));
 
-            List<string> rows = [];
-            for (var row = shard.Machine.Tables.Store.Scan([0], [byte.MaxValue]); row.MoveNext();)
-            {
-                rows.Add(Convert.ToHexString(row.Value));
-            }
+        AssertPayment(sentAt: null);
+    }
 
-            return rows;
-        }
+    [Fact]
+    public void A_refused_repeat_keeps_its_age_in_a_requeue()
+    {
+        PutBackTimer(HourMs);
+        _shard.Handle(NextOfLoan(), Sending(Message("wallet/a")));
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("It was given up."));
+        Assert.Empty(_shard.Plan());
+        _shard.Wait(WeekMs);
+
+        _shard.ChangeDead(DeadLetterAction.Requeue);
+
+        AssertPayment(Start);
+    }
+
+    [Theory]
+    [InlineData(HourMs, true)]
+    [InlineData(25 * HourMs, false)]
+    public void A_loop_has_caught_up_once_a_message_from_after_the_first_day_is_forced(ulong afterMs, bool isHeldAgain)
+    {
+        PutBackTimer(WeekMs);
+        _shard.Wait(afterMs);
+        _shard.Handle(NextOfLoan(), Sending(Message("wallet/a"), Message(Loan)));
+        Attempt next = NextOfLoan();
+        _shard.ChangeDead(DeadLetterAction.ForceRequeue);
+        _shard.Handle(Assert.Single(_shard.Plan()));
+
+        _shard.Handle(next, Sending(Message("wallet/a")));
+
+        AssertPayment(isHeldAgain ? null : _shard.Now);
+    }
+
+    [Fact]
+    public void No_command_with_a_first_run_is_applied_beside_a_replica_that_cannot_read_it()
+    {
+        var timer = new TimerRow(Timer("pay", Start)) { FirstRun = FirstRuns.None };
+        var origin = new Origin { FirstRun = FirstRuns.None };
+        var awaited = new AwaitedWork { Send = Call("cards"), FirstRun = FirstRuns.None };
+        EntityRequest[] commands =
+        [
+            new() { Close = origin },
+            new() { PutBackPage = new PutBackPage { Timers = { timer } } },
+            new() { PutBackPage = new PutBackPage { StagedTimers = { timer } } },
+            _shard.RequestOf(Loan, Setting(timer)),
+            _shard.RequestOf(Loan, new Outcome { Origin = origin }),
+            _shard.RequestOf(Loan, new Outcome { PutBack = new PutBack { Timers = { timer } } }),
+            _shard.RequestOf(Loan, new Outcome { PutBack = new PutBack { Awaited = { awaited } } }),
+        ];
+
+        Assert.All(commands, command => Assert.Equal(16, EntityRequests.VersionOf(command)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_process_can_be_put_beside_a_replica_of_the_last_release(bool isEdit)
+    {
+        Outcome put = await PutOfferAfterAWeekAsync(isEdit, EntityRequests.ProcessVersion);
+
+        Assert.Equal(EntityRequests.TombstoneVersion, EntityRequests.VersionOf(_shard.RequestOf(Loan, put)));
     }
 
     private static Send Question(string to) => new(Message(to)) { WantsAnswer = true, Deadline = Start + (9 * WeekMs) };
+
+    /// <param name="isEdit">Whether the process is still in its wait. Otherwise it is gone.</param>
+    private async Task<Outcome> PutOfferAfterAWeekAsync(bool isEdit, int machineVersion)
+    {
+        var types = new EntityTypes();
+        types.Add(typeof(Offer), "loan");
+        ByteString present = isEdit ? await OpenAsync(price: 1) : ByteString.Empty;
+        var state = new Message { Json = await OpenAsync(price: 2) };
+        var put = new EntityCall { Key = ByteString.CopyFromUtf8(Loan), Message = state, Repair = new Repair() };
+        _shard.Wait(WeekMs);
+        return new StateRepair(types, put, marks: default, machineVersion, Now()).ApplyTo(new StoredState(present), version: 0).Outcome;
+
+        async Task<ByteString> OpenAsync(int price)
+        {
+            EntityType type = types.Require("loan");
+            var open = new Open(price);
+            var services = new HandlerServices(Application: null, TimeProvider.System);
+            Message message = type.HandlerOf(open).Encode(open);
+            (Outcome opened, _) = await type.RunAsync("a", new StoredState(ByteString.Empty), message, services, now: Now());
+            return opened.State;
+        }
+
+        DateTimeOffset Now() => DateTimeOffset.FromUnixTimeMilliseconds((long)_shard.Now);
+    }
 
     private void PutBackTimer(ulong overdueMs, ulong periodMs = 0)
     {
@@ -234,16 +299,22 @@ public sealed class FirstRunTests
         Assert.Equal((1, sentAt is null ? 1 : 0), (_shard.Queue(OwedQueues.Messages).Pending, _shard.Queue(OwedQueues.Messages).Dead));
     }
 
-    internal sealed record Open;
+    internal sealed record Open(int Price);
 
     internal sealed class OfferState : ProcessState
     {
         public bool IsSigned { get; set; }
+
+        public int Price { get; set; }
     }
 
     internal sealed class Offer : Process<OfferState>
     {
-        public void Handle(Open _) => MoveTo(Wait);
+        public void Handle(Open open)
+        {
+            State.Price = open.Price;
+            MoveTo(Wait);
+        }
 
         private bool IsSigned() => State.IsSigned;
 

@@ -240,6 +240,23 @@ public sealed class RepeatedKeysTests
         Assert.Equal((1, held), CallsOf(other));
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 0)]
+    public async Task A_delay_that_ends_after_a_restore_repeats_a_step_that_its_rival_may_have_run(bool isInBackup, int held)
+    {
+        var source = new TestShard(EntityRequests.FirstRunsVersion);
+        Send(source, isInBackup ? new OfferRates() : new Note());
+        await RunAsync(source, 0);
+        TestShard restored = source.Restore(incarnation: 8);
+        restored.Wait(HourMs / 2);
+        Send(restored, isInBackup ? new Note() : new OfferRates());
+
+        await RunAsync(restored, 0, HourMs);
+
+        Assert.Equal((2, held), CallsOf(restored));
+    }
+
     [Fact]
     public async Task Work_in_doubt_waits_in_a_shard_that_cannot_hold_calls()
     {
@@ -433,6 +450,8 @@ public sealed class RepeatedKeysTests
 
     internal sealed record Postpone;
 
+    internal sealed record OfferRates;
+
     internal sealed record Sign;
 
     internal sealed record Confirm;
@@ -489,6 +508,16 @@ public sealed class RepeatedKeysTests
         public void Handle(Compare _) => MoveTo(AskBanks);
 
         public void Handle(Postpone _) => MoveTo(Sleep);
+
+        public void Handle(OfferRates _) => MoveTo(Offer);
+
+        private Step Offer() => When(IsAgreed, then: ChargeRates).Or(After(TimeSpan.FromHours(1), then: ChargeRates));
+
+        private Step ChargeRates()
+        {
+            Handle(new PayEach("ab"));
+            return GoTo(Closed);
+        }
 
         private Step Sleep() => After(TimeSpan.FromHours(1), then: Charge);
 

@@ -143,7 +143,7 @@ internal static class DeadLetters
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.
             ClosedReceipts = former.ClosedReceipts + (dead.IsInDoubt ? 0u : 1u),
-            SentAt = dead.IsInDoubt && !isForced ? former.SentAt : 0,
+            SentAt = isForced ? 0 : dead.IsInDoubt ? former.SentAt : HeldCalls.FirstTimeOf(tables, entity, former),
             IsInherited = dead.IsInDoubt || !OwedQueues.IsOfEntities(former.Queue),
 
             // An expiry may wait for it at the head of the timers' lane, and a step's later answer at the head of the answers' lane.

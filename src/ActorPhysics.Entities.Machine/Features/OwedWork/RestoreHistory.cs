@@ -11,14 +11,19 @@ namespace ActorPhysics.Entities.Machine;
 /// <param name="Upgrade">Null unless the shard has risen from that release.</param>
 internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacyBackup, KeysUpgrade? Upgrade, bool WasPutBack)
 {
+    /// <summary>Whether the step after the entity's delay may have run before a put-back.</summary>
+    public bool RepeatsDelay { get; private init; }
+
     public static RestoreHistory Read(EntityTables tables, ReadOnlySpan<byte> entity, int machineVersion, LogTime now)
     {
         Catalog catalog = tables.Catalog;
+        bool wasPutBack = PutBacksFeature.WasPutBack(tables, entity);
         var history = new RestoreHistory
         {
             // Handlers read it off the loop, and a merge changes the catalog's own.
             Upgrade = catalog.KeysUpgrade is { Time: > 0 } upgrade ? upgrade.Clone() : null,
-            WasPutBack = PutBacksFeature.WasPutBack(tables, entity),
+            WasPutBack = wasPutBack,
+            RepeatsDelay = wasPutBack && TimerRows.Find(tables, entity, StepsFeature.DelayTimer)?.FirstRun is not null,
         };
         return catalog.RestoredClock == 0 ? history : history with
         {

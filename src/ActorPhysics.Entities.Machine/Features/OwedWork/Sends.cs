@@ -50,7 +50,8 @@ internal static class Sends
     public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
         ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
 
-    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs, TimeRange? firstRun) => new()
+    public static OwedItem ItemOf(
+        in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs, TimeRange? firstRun) => new()
     {
         Id = id,
         Queue = QueueOf(send),

@@ -13,22 +13,30 @@ internal static class FirstRuns
     /// <summary>For work in a put-back that repeats nothing.</summary>
     public static TimeRange None => new() { From = EntityRequests.MaxTime };
 
-    /// <summary>Drops a range that a command has brought, as long as an older replica would.</summary>
-    public static TimeRange? Admit(in ApplyContext context, TimeRange? firstRun) =>
-        context.MachineVersion >= EntityRequests.FirstRunsVersion ? firstRun : null;
-
     /// <param name="known">What the line says; null if the work cannot have run before it was due.</param>
     public static TimeRange? OfPutBack(in ApplyContext context, TimeRange? known, ulong due) =>
-        Admit(context, Between(known?.From ?? due, context.Time.UnixMilliseconds));
+        context.MachineVersion >= EntityRequests.FirstRunsVersion ? Between(known?.From ?? due, context.Time.UnixMilliseconds) : null;
 
     /// <summary>For work that follows after a delay. Null if the put-back came before that had passed.</summary>
     public static TimeRange? After(TimeRange? firstRun, ulong delayMs) => firstRun is null ? null : Between(firstRun.From + delayMs, firstRun.To);
 
-    /// <summary>A schedule that gets new times takes over the work of its timer.</summary>
-    public static TimeRange? OfReplacedTimer(EntityTables tables, ReadOnlySpan<byte> entity, Outcome outcome) =>
-        tables.Catalog.HasPutBacks && outcome.Timers.FirstOrDefault(static each => each.KeepsCause) is { } timer
-            ? TimerRows.Find(tables, entity, timer.Name)?.FirstRun
-            : null;
+    /// <summary>
+    /// What an outcome passes on. It can take over the work of a timer: a schedule does when it gets new times, and a process when another wait
+    /// leads to the step of its delay.
+    /// </summary>
+    /// <param name="handled">Of the timer or message that the handler got.</param>
+    public static TimeRange? OfOutcome(EntityTables tables, ReadOnlySpan<byte> entity, Outcome outcome, TimeRange? handled)
+    {
+        if (!tables.Catalog.HasPutBacks || !RepeatedWork.IsIn(outcome))
+        {
+            return handled;
+        }
+
+        string? name = outcome.Timers.FirstOrDefault(static each => each.KeepsCause)?.Name
+            ?? (outcome.Origin is { Caller: 0 } ? StepsFeature.DelayTimer : null);
+        TimeRange? taken = name is null ? null : TimerRows.Find(tables, entity, name)?.FirstRun;
+        return taken is null || handled is null ? taken ?? handled : Between(Math.Min(taken.From, handled.From), Math.Max(taken.To, handled.To));
+    }
 
     private static TimeRange? Between(ulong from, ulong to) => from <= to ? new TimeRange { From = from, To = to } : null;
 }

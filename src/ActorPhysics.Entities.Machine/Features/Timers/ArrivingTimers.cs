@@ -14,13 +14,8 @@ internal static class ArrivingTimers
     // It decides replicated state, so it cannot change.
     private const int RowsPerStep = 256;
 
-    public static void Stage(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, EntityRow staged, IList<TimerRow> timers)
+    public static void Stage(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, EntityRow staged, IEnumerable<TimerRow> timers)
     {
-        foreach (TimerRow timer in timers)
-        {
-            timer.FirstRun = FirstRuns.Admit(context, timer.FirstRun);
-        }
-
         IEnumerable<Item> items = timers.Select(timer => new Item { Key = ItemKeyOf(timer.Name), Value = timer.ToByteString() });
         ItemRows.Apply(tables, context, entity, staged, new CollectionEdits { Items = { items } });
     }
