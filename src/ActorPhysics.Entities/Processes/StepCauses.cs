@@ -66,9 +66,9 @@ internal sealed class StepCauses
         {
             RaiseDoubt(lengthMs: 0);
         }
-        else if (hasRival && !_context.Source.MayRepeat && FindLostMsOfRival() is > 0 and var rivalMs)
+        else if (hasRival && !_context.Source.MayRepeat && FindHeadStartOfRival() is > 0 and var headStart)
         {
-            RaiseDoubt(rivalMs, KeyDoubt.None);
+            RaiseDoubt(headStart, KeyDoubt.None);
         }
 
         if (!_hasEnded || _stored is null)
@@ -181,11 +181,11 @@ internal sealed class StepCauses
         return _stored is not null || source.MayRepeat || source.Restores.WasPutBack ? source.NowMs - Math.Min(source.NowMs, since) : null;
     }
 
-    /// <summary>For how long a lost history may have gone on after another wait led to the same step, under the same ids.</summary>
-    private ulong FindLostMsOfRival() => _context.Source switch
+    /// <summary>The head start of a step to which another wait may have led in a lost history, under the same ids.</summary>
+    private ulong FindHeadStartOfRival() => _context.Source switch
     {
         { MachineVersion: < EntityRequests.FirstRunsVersion } => 0,
-        { Restores.RepeatsDelay: true, NowMs: var now } => now - Math.Min(now, WaitsSince),
+        { Restores.FirstRunOfDelay: { } first } => Math.Max(first.To - first.From, ClockSkew.MaxMs) | HeadStart.PutBackMark,
         { Restores.RestoredAt: var restoredAt } => WaitsSince + ClockSkew.MaxMs < restoredAt ? restoredAt - WaitsSince : 0,
     };
 

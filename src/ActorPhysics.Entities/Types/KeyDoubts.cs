@@ -22,7 +22,7 @@ internal static partial class KeyDoubts
 
         if (source.MayRepeat || RepeatedWork.HasDoubt(outcome))
         {
-            MarkKeysByOrder(outcome);
+            MarkKeysByOrder(SendsOf(outcome).Where(send => source.MayRepeat || send.HeadStartMs != 0));
         }
 
         bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);
@@ -59,9 +59,9 @@ internal static partial class KeyDoubts
     }
 
     /// <summary>Equal requests may swap their keys without harm.</summary>
-    private static void MarkKeysByOrder(Outcome outcome)
+    private static void MarkKeysByOrder(IEnumerable<Send> repeated)
     {
-        IEnumerable<Send> ambiguous = SendsOf(outcome).Where(IsRequestWithoutSubject)
+        IEnumerable<Send> ambiguous = repeated.Where(IsRequestWithoutSubject)
             .GroupBy(static send => (send.Cause, Sends.LabelOf(send)))
             .Where(static alike => alike.DistinctBy(static send => send.Message.Json).Skip(1).Any())
             .SelectMany(static alike => alike);

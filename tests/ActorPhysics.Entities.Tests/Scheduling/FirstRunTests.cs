@@ -121,8 +121,10 @@ public sealed class FirstRunTests
         AssertPayment(isHeld ? null : _shard.Now);
     }
 
-    [Fact]
-    public void A_new_message_that_leads_to_the_step_of_a_repeated_delay_repeats_that_step()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_new_message_repeats_work_only_if_it_leads_to_the_step_of_a_repeated_delay(bool endsWait)
     {
         _shard.Commit(Loan, Setting(Timer(StepRunner.DelayTimer, Start + (2 * WeekMs))));
         PutBack line = _shard.Export(Loan);
@@ -130,10 +132,12 @@ public sealed class FirstRunTests
         _shard.Wait(WeekMs);
         _shard.Commit(Loan, new Outcome { PutBack = line });
         _shard.Commit("bank/a", Sending(Message(Loan)));
+        Outcome outcome = endsWait ? Setting(new TimerRow { Name = StepRunner.DelayTimer }) : new Outcome();
+        outcome.Sends.Add(new Send(Message("wallet/a")) { Cause = line.Timers[0].Cause, Subject = "rate" });
 
-        _shard.Handle(NextOfLoan(), Sending(new Send(Message("wallet/a")) { Cause = line.Timers[0].Cause }));
+        _shard.Handle(NextOfLoan(), outcome);
 
-        AssertPayment(sentAt: null);
+        AssertPayment(endsWait ? null : _shard.Now);
     }
 
     [Fact]

@@ -11,8 +11,8 @@ namespace ActorPhysics.Entities.Machine;
 /// <param name="Upgrade">Null unless the shard has risen from that release.</param>
 internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacyBackup, KeysUpgrade? Upgrade, bool WasPutBack)
 {
-    /// <summary>Whether the step after the entity's delay may have run before a put-back.</summary>
-    public bool RepeatsDelay { get; private init; }
+    /// <summary>When the step after the entity's delay may have run before a put-back; null if it cannot have.</summary>
+    public TimeRange? FirstRunOfDelay { get; private init; }
 
     public static RestoreHistory Read(EntityTables tables, ReadOnlySpan<byte> entity, int machineVersion, LogTime now)
     {
@@ -23,7 +23,7 @@ internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacy
             // Handlers read it off the loop, and a merge changes the catalog's own.
             Upgrade = catalog.KeysUpgrade is { Time: > 0 } upgrade ? upgrade.Clone() : null,
             WasPutBack = wasPutBack,
-            RepeatsDelay = wasPutBack && TimerRows.Find(tables, entity, StepsFeature.DelayTimer)?.FirstRun is not null,
+            FirstRunOfDelay = wasPutBack ? TimerRows.Find(tables, entity, StepsFeature.DelayTimer)?.FirstRun : null,
         };
         return catalog.RestoredClock == 0 ? history : history with
         {

@@ -81,14 +81,14 @@ internal static class ExportedRequests
         Send send = isToItself ? new Send(work.Send) { Entity = write.Key } : work.Send;
         ulong ageMs = Math.Max(1, write.Context.Time.MillisecondsSince(new LogTime(work.Since)));
         ulong headStartMs = ExportedHeadStarts.PutBack(write.Tables, write.Context, send.HeadStartMs, ageMs);
-        TimeRange? firstRun = FirstRuns.OfPutBack(write.Context, work.FirstRun, work.Since);
+        TimeRange? firstRun = FirstRuns.OfPutBack(write.Context, work.FirstRun, headStartMs);
         OwedItem item = Sends.ItemOf(write.Context, write.Key, send, EffectIds.Adopt(work.Id, work.Owner, write.Entity), headStartMs, firstRun);
 
         // By these times, a receiver that may have forgotten the request says so, and does not carry it out again.
         if (!isToItself && item.Id == work.Id)
         {
             item.Since = work.Since;
-            item.SentAt = firstRun?.From ?? work.Since;
+            item.SentAt = Math.Min(work.FirstRun?.From ?? work.Since, work.Since);
         }
 
         return item;

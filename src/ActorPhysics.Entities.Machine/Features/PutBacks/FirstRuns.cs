@@ -13,9 +13,15 @@ internal static class FirstRuns
     /// <summary>For work in a put-back that repeats nothing.</summary>
     public static TimeRange None => new() { From = EntityRequests.MaxTime };
 
-    /// <param name="known">What the line says; null if the work cannot have run before it was due.</param>
-    public static TimeRange? OfPutBack(in ApplyContext context, TimeRange? known, ulong due) =>
-        context.MachineVersion >= EntityRequests.FirstRunsVersion ? Between(known?.From ?? due, context.Time.UnixMilliseconds) : null;
+    /// <param name="known">What the line says; null if nothing.</param>
+    /// <param name="headStart">The one that the put-back gives the work. It covers the time since the work was due.</param>
+    public static TimeRange? OfPutBack(in ApplyContext context, TimeRange? known, ulong headStart)
+    {
+        ulong now = context.Time.UnixMilliseconds;
+        return context.MachineVersion < EntityRequests.FirstRunsVersion || (known is null && headStart == 0)
+            ? null
+            : Between(known?.From ?? now - Math.Min(now, HeadStart.LengthOf(headStart)), now);
+    }
 
     /// <summary>For work that follows after a delay. Null if the put-back came before that had passed.</summary>
     public static TimeRange? After(TimeRange? firstRun, ulong delayMs) => firstRun is null ? null : Between(firstRun.From + delayMs, firstRun.To);
@@ -27,16 +33,21 @@ internal static class FirstRuns
     /// <param name="handled">Of the timer or message that the handler got.</param>
     public static TimeRange? OfOutcome(EntityTables tables, ReadOnlySpan<byte> entity, Outcome outcome, TimeRange? handled)
     {
-        if (!tables.Catalog.HasPutBacks || !RepeatedWork.IsIn(outcome))
+        if (!tables.Catalog.HasPutBacks)
         {
             return handled;
         }
 
         string? name = outcome.Timers.FirstOrDefault(static each => each.KeepsCause)?.Name
-            ?? (outcome.Origin is { Caller: 0 } ? StepsFeature.DelayTimer : null);
+            ?? (outcome.Origin is { Caller: 0 } && EndsWait(outcome) ? StepsFeature.DelayTimer : null);
         TimeRange? taken = name is null ? null : TimerRows.Find(tables, entity, name)?.FirstRun;
         return taken is null || handled is null ? taken ?? handled : Between(Math.Min(taken.From, handled.From), Math.Max(taken.To, handled.To));
     }
+
+    /// <summary>Whether it removes the delay of a step, and has work whose ids derive from the wait.</summary>
+    private static bool EndsWait(Outcome outcome) =>
+        (outcome.Deleted || outcome.Erases || outcome.Timers.Any(static timer => timer.Name == StepsFeature.DelayTimer))
+        && (outcome.Sends.Any(static send => !send.Cause.IsEmpty) || outcome.Timers.Any(static timer => !timer.Cause.IsEmpty));
 
     private static TimeRange? Between(ulong from, ulong to) => from <= to ? new TimeRange { From = from, To = to } : null;
 }
