@@ -51,7 +51,13 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         Outcome outcome = Repair.PutBack is null ? new Outcome { Reply = reply, State = after } : PutBackOf(reply, after);
         if (types.Find(call.Key.Span) is { IsProcess: true } type)
         {
-            outcome.PutBack = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now, marks.Restores.WasPutBack);
+            Outcome needs = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now, marks.Restores.WasPutBack);
+            outcome.PutBack = needs.PutBack;
+            outcome.Timers.Add(needs.Timers);
+            if (machineVersion < EntityRequests.KeptStateVersion)
+            {
+                RepeatedWork.RemoveFrom(outcome);
+            }
         }
 
         // A new shard has version 1 for a moment.

@@ -11,13 +11,13 @@ internal static class ProcessRepair
 {
     private const string Remedy = "Import its line from 'entities export --backup' with all members.";
 
-    /// <summary>Adds the timers that the new state needs. A state that waits is always put back, so that it gets answers a second time.</summary>
+    /// <summary>The timers or the put-back that the new state needs. One with another wait is put back, so that it gets answers again.</summary>
     /// <param name="given">What the line has beside its state; null if nothing.</param>
     /// <param name="wasPutBack">If so, even the present wait may have ended once.</param>
     /// <exception cref="RefusedException">
     /// The process would never move, would repeat a step under new idempotency keys, or would not be in the step that it names.
     /// </exception>
-    public static PutBack? Complete(
+    public static Outcome Complete(
         EntityType type, string id, ByteString before, ByteString after, PutBack? given, DateTimeOffset now, bool wasPutBack = false)
     {
         var state = (ProcessState)type.Read(id, after);
@@ -42,23 +42,27 @@ internal static class ProcessRepair
 
         if (waits is [] || given is { ReplacesTimers: true })
         {
-            return keepsWait && !wasPutBack ? given : WithEarlyEnd(given, state);
+            return PuttingBack(given);
         }
 
-        if (!keepsWait && given is null && Array.Exists(waits, wait => wait.Kind == StoredWait.Answer && wait != StoredWait.Unchecked))
+        bool hasCondition = Array.Exists(waits, wait => wait.Kind == StoredWait.Condition);
+        if (keepsWait && given is null)
+        {
+            // An edit repeats no earlier work, unless its timer takes the place of one that does.
+            var check = new TimerRow(TimerOf(StepRunner.CheckTimer, endsDelay: false, now)) { Token = 0, HeadStartMs = 0, KeepsCause = true };
+            return new Outcome { Timers = { hasCondition ? [check] : Array.Empty<TimerRow>() } };
+        }
+
+        if (given is null && Array.Exists(waits, wait => wait.Kind == StoredWait.Answer && wait != StoredWait.Unchecked))
         {
             throw new RefusedException($"In the step {state.Step} it waits for an answer, which a state alone does not bring. {Remedy}");
         }
 
         PutBack back = given?.Clone() ?? new PutBack();
         bool lacksDelay = !keepsWait && !back.Timers.Any(timer => timer.Name == StepRunner.DelayTimer);
-        if (Array.Exists(waits, wait => wait.Kind == StoredWait.Condition))
+        if (hasCondition)
         {
-            // An edit of a process that is still in this wait repeats no earlier work.
-            bool isEdit = keepsWait && given is null;
-            TimerRow check = TimerOf(StepRunner.CheckTimer, endsDelay: false, isEdit ? now : state.StepSince);
-            check.FirstRun = isEdit ? FirstRuns.None : null;
-            back.Timers.Add(check);
+            back.Timers.Add(TimerOf(StepRunner.CheckTimer, endsDelay: false, state.StepSince));
         }
 
         if (lacksDelay && Array.Find(waits, wait => wait.Kind == StoredWait.Delay) is { } delay)
@@ -72,7 +76,9 @@ internal static class ProcessRepair
             back.Timers.Add(TimerOf(StepRunner.DelayTimer, endsDelay: true, due));
         }
 
-        return keepsWait && !wasPutBack ? back : WithEarlyEnd(back, state);
+        return PuttingBack(back);
+
+        Outcome PuttingBack(PutBack? line) => new() { PutBack = keepsWait && !wasPutBack ? line : WithEarlyEnd(line, state) };
 
         TimerRow TimerOf(string name, bool endsDelay, DateTimeOffset? due) => new()
         {

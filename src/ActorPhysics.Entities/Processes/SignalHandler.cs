@@ -150,10 +150,18 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
     {
         bool hasResult = message.Answer.HasBody;
         bool isHeld = await TryHoldAsync(signal.Tag, isFailure: !hasResult).ConfigureAwait(true);
-        if (!isHeld && hasResult && !signal.IsRepeat && !StepTags.DropsLateAnswer(signal.Tag))
+        if (isHeld || !hasResult || signal.IsRepeat || StepTags.DropsLateAnswer(signal.Tag))
         {
-            throw new RefusedException("The parent no longer knows this child, and has not got its result. It was deleted, erased or put back.");
+            return;
         }
+
+        // A failure is tried again, and a refusal is not.
+        if (context.Source.Restores.WasPutBack && State is { Step: not null, HasEnded: false })
+        {
+            throw new InvalidOperationException("The parent was put back, and has not come to the step of this child again.");
+        }
+
+        throw new RefusedException("The parent no longer knows this child, and has not got its result. It was deleted, erased or put back.");
     }
 
     private async ValueTask OnNextAsync(StepSignal signal)

@@ -153,9 +153,14 @@ internal sealed class StepCauses
     /// <summary>A step that the delay leads to is due in any case. Any other is work of the request from which the message descends.</summary>
     private void OnMet(ByteString wait, string step, string? stepOfDelay)
     {
-        if (_handled is not null)
+        if (_cause is not null)
         {
-            SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause!)}"));
+            SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause)}"));
+        }
+        else if (step == stepOfDelay && _context.Source.MachineVersion >= EntityRequests.FirstRunsVersion && FindHeadStartOfRival() == 0)
+        {
+            // A restore may undo this request, and the delay then repeats the step. A request after a restore is new work.
+            SwitchTo(wait);
         }
     }
 

@@ -109,7 +109,8 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
             OwedQueues.Messages => $"{queue.Pending} message(s) to entities wait, the oldest for {seconds} s.",
             _ => $"{queue.Pending} item(s) wait for '{queue.Name}', the oldest for {seconds} s.",
         };
-        return $"{facts} The node's log names the cause if attempts fail; otherwise the queue's policy may be too tight.";
+        string held = queue.Dead > 0 ? " 'actorphysics outbox --dead' lists any that are held." : "";
+        return $"{facts}{held} The node's log names the cause if attempts fail; otherwise the queue's policy may be too tight.";
     }
 
     private string? Erasures() => Unsettled is [] ? null

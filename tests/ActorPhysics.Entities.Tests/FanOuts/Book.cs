@@ -84,6 +84,7 @@ internal sealed class Book : EarlierBook
             "calls" => CallAll("press", prints, then: GotAll, atOnce: atOnce),
             "subjects" => CallAll("press", State.Texts.Select(text => new Bind(text)), then: Bound, atOnce: atOnce),
             "listed calls" => CallAll("press", Pages, then: Done, each: Keep, atOnce),
+            "later children" => After(TimeSpan.FromHours(1), then: Spread),
             "named child" => Run<Sheet>("one", prints[0], then: GotOne),
             "children" => RunAll<Sheet>(prints, then: GotAll, atOnce: atOnce),
             _ => RunAll<Sheet>(Pages, then: Done, each: Keep, atOnce),
@@ -91,6 +92,8 @@ internal sealed class Book : EarlierBook
         step = stops ? step.StopOnFailure() : step;
         return (cancels ? step.CancelOnLeave() : step).Or(When(IsWithdrawn, then: Withdrawn)).Or(After(TimeSpan.FromDays(days), then: Lapsed));
     }
+
+    private Step Spread() => RunAll<Sheet>(State.Texts.Select(text => new Print(text)), then: GotAll);
 
     private void Keep(Answer<Print, string> answer)
     {

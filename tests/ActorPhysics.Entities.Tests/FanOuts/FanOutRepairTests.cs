@@ -44,6 +44,25 @@ public sealed class FanOutRepairTests
         Assert.Equal(summary, _shop.Summary);
     }
 
+    [Fact]
+    public async Task A_result_is_tried_again_until_a_parent_that_was_put_back_comes_to_its_step()
+    {
+        await _shop.PublishAsync(new Publish("later children", AtOnce: 1, Days: 30), "a");
+        Action putBack = _shop.Export(withTimers: true);
+        _shop.Shard.Wait(3_600_000);
+        await _shop.DeliverAsync();
+        PausedQueues usual = _shop.Shard.Paused;
+        _shop.Shard.Paused = usual.With(OwedQueues.Timers, isPaused: true);
+        putBack();
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _shop.AnswerAsync("a"));
+        _shop.Shard.Paused = usual;
+        await _shop.DeliverAsync();
+
+        Assert.Equal("Done: A", _shop.Summary);
+        Assert.Empty(_shop.DeadLetters);
+    }
+
     [Theory]
     [InlineData("calls", "delete")]
     [InlineData("listed children", "delete")]

@@ -68,15 +68,15 @@ internal sealed class Printery
         }
     }
 
-    /// <summary>Returns what puts the book back as it is now, without its timers.</summary>
-    public Action Export()
+    /// <summary>Returns what puts the book back as it is now.</summary>
+    public Action Export(bool withTimers = false)
     {
         EntityRow row = Tables.RowOf(BookKey.Span);
         var back = new PutBack { Token = 1, ReplacesCollections = true, ReplacesTimers = true };
+        back.Timers.Add(withTimers ? Shard.Export("book/a").Timers : []);
         back.Collections.Add(row.Collections.Select(each =>
             new CollectionEdits { Name = each.Name, IsList = each.IsList, Items = { ItemRows.ReadAll(Tables, BookKey, each) } }));
-        PutBack? completed = ProcessRepair.Complete(_build.Require("book"), "a", ByteString.Empty, row.State, back, now: default);
-        var outcome = new Outcome { PutBack = completed };
+        Outcome outcome = ProcessRepair.Complete(_build.Require("book"), "a", ByteString.Empty, row.State, back, now: default);
         return () =>
         {
             EntityRequest request = Shard.RequestOf("book/a", outcome);
@@ -206,7 +206,10 @@ internal sealed class Printery
         var services = new HandlerServices(Application: null, TimeProvider.System)
         {
             Flows = new FlowHost(Log),
-            Source = new(Shard.State.MachineVersion, origin, id),
+            Source = new(Shard.State.MachineVersion, origin, id)
+            {
+                Restores = new() { WasPutBack = PutBacksFeature.WasPutBack(Tables, call.Key.Span) },
+            },
             Cause = id is null ? HandlerCause.Client : HandlerCause.Message,
             WaitEnds = StepsFeature.Read(Tables, call.Key),
         };

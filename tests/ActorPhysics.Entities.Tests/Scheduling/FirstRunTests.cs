@@ -106,19 +106,17 @@ public sealed class FirstRunTests
     }
 
     [Theory]
-    [InlineData(true, StepRunner.CheckTimer, false)]
-    [InlineData(false, StepRunner.CheckTimer, true)]
-    [InlineData(false, StepRunner.DelayTimer, true)]
-    public async Task A_wait_may_have_ended_at_its_start_unless_the_process_is_only_edited(bool isEdit, string timer, bool isHeld)
+    [InlineData(StepRunner.CheckTimer)]
+    [InlineData(StepRunner.DelayTimer)]
+    public async Task A_wait_that_is_put_back_may_have_ended_at_its_start(string timer)
     {
-        PutBack line = (await PutOfferAfterAWeekAsync(isEdit, EntityRequests.FirstRunsVersion)).PutBack;
-        _shard.Wait(1);
+        PutBack line = (await PutOfferAfterAWeekAsync(EntityRequests.FirstRunsVersion)).PutBack;
         _shard.Commit(Loan, new Outcome { PutBack = new PutBack { Timers = { line.Timers.Single(each => each.Name == timer) } } });
         _shard.Wait(2 * WeekMs);
 
         _shard.Handle(NextOfLoan(), Sending(Message("wallet/a")));
 
-        AssertPayment(isHeld ? null : _shard.Now);
+        AssertPayment(sentAt: null);
     }
 
     [Theory]
@@ -155,9 +153,9 @@ public sealed class FirstRunTests
     }
 
     [Theory]
-    [InlineData(HourMs, true)]
-    [InlineData(25 * HourMs, false)]
-    public void A_loop_has_caught_up_once_a_message_from_after_the_first_day_is_forced(ulong afterMs, bool isHeldAgain)
+    [InlineData(HourMs)]
+    [InlineData(25 * HourMs)]
+    public void Forcing_one_message_decides_nothing_about_the_next(ulong afterMs)
     {
         PutBackTimer(WeekMs);
         _shard.Wait(afterMs);
@@ -168,15 +166,15 @@ public sealed class FirstRunTests
 
         _shard.Handle(next, Sending(Message("wallet/a")));
 
-        AssertPayment(isHeldAgain ? null : _shard.Now);
+        AssertPayment(sentAt: null);
     }
 
     [Fact]
     public void No_command_with_a_first_run_is_applied_beside_a_replica_that_cannot_read_it()
     {
-        var timer = new TimerRow(Timer("pay", Start)) { FirstRun = FirstRuns.None };
-        var origin = new Origin { FirstRun = FirstRuns.None };
-        var awaited = new AwaitedWork { Send = Call("cards"), FirstRun = FirstRuns.None };
+        var timer = new TimerRow(Timer("pay", Start)) { FirstRun = new TimeRange() };
+        var origin = new Origin { FirstRun = new TimeRange() };
+        var awaited = new AwaitedWork { Send = Call("cards"), FirstRun = new TimeRange() };
         EntityRequest[] commands =
         [
             new() { Close = origin },
@@ -191,38 +189,27 @@ public sealed class FirstRunTests
         Assert.All(commands, command => Assert.Equal(16, EntityRequests.VersionOf(command)));
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_process_can_be_put_beside_a_replica_of_the_last_release(bool isEdit)
+    [Fact]
+    public async Task A_process_can_be_put_back_beside_a_replica_of_the_last_release()
     {
-        Outcome put = await PutOfferAfterAWeekAsync(isEdit, EntityRequests.ProcessVersion);
+        Outcome put = await PutOfferAfterAWeekAsync(EntityRequests.ProcessVersion);
 
         Assert.Equal(EntityRequests.TombstoneVersion, EntityRequests.VersionOf(_shard.RequestOf(Loan, put)));
     }
 
     private static Send Question(string to) => new(Message(to)) { WantsAnswer = true, Deadline = Start + (9 * WeekMs) };
 
-    /// <param name="isEdit">Whether the process is still in its wait. Otherwise it is gone.</param>
-    private async Task<Outcome> PutOfferAfterAWeekAsync(bool isEdit, int machineVersion)
+    private async Task<Outcome> PutOfferAfterAWeekAsync(int machineVersion)
     {
         var types = new EntityTypes();
         types.Add(typeof(Offer), "loan");
-        ByteString present = isEdit ? await OpenAsync(price: 1) : ByteString.Empty;
-        var state = new Message { Json = await OpenAsync(price: 2) };
-        var put = new EntityCall { Key = ByteString.CopyFromUtf8(Loan), Message = state, Repair = new Repair() };
+        EntityType type = types.Require("loan");
+        var none = new StoredState(ByteString.Empty);
+        var services = new HandlerServices(Application: null, TimeProvider.System);
+        (Outcome opened, _) = await type.RunAsync("a", none, type.HandlerOf(new Open()).Encode(new Open()), services, now: Now());
+        var put = new EntityCall { Key = ByteString.CopyFromUtf8(Loan), Message = new Message { Json = opened.State }, Repair = new Repair() };
         _shard.Wait(WeekMs);
-        return new StateRepair(types, put, marks: default, machineVersion, Now()).ApplyTo(new StoredState(present), version: 0).Outcome;
-
-        async Task<ByteString> OpenAsync(int price)
-        {
-            EntityType type = types.Require("loan");
-            var open = new Open(price);
-            var services = new HandlerServices(Application: null, TimeProvider.System);
-            Message message = type.HandlerOf(open).Encode(open);
-            (Outcome opened, _) = await type.RunAsync("a", new StoredState(ByteString.Empty), message, services, now: Now());
-            return opened.State;
-        }
+        return new StateRepair(types, put, marks: default, machineVersion, Now()).ApplyTo(none, version: 0).Outcome;
 
         DateTimeOffset Now() => DateTimeOffset.FromUnixTimeMilliseconds((long)_shard.Now);
     }
@@ -303,22 +290,16 @@ public sealed class FirstRunTests
         Assert.Equal((1, sentAt is null ? 1 : 0), (_shard.Queue(OwedQueues.Messages).Pending, _shard.Queue(OwedQueues.Messages).Dead));
     }
 
-    internal sealed record Open(int Price);
+    internal sealed record Open;
 
     internal sealed class OfferState : ProcessState
     {
         public bool IsSigned { get; set; }
-
-        public int Price { get; set; }
     }
 
     internal sealed class Offer : Process<OfferState>
     {
-        public void Handle(Open open)
-        {
-            State.Price = open.Price;
-            MoveTo(Wait);
-        }
+        public void Handle(Open _) => MoveTo(Wait);
 
         private bool IsSigned() => State.IsSigned;
 

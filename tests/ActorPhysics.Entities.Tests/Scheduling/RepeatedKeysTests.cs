@@ -10,6 +10,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
+using static ActorPhysics.Entities.Tests.Scheduling.Loans;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
@@ -53,6 +54,51 @@ public sealed class RepeatedKeysTests
         await RunAsync(restored, 0, HourMs);
 
         Assert.Equal(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(restored)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_step_that_a_client_has_brought_about_has_its_key_again_unless_a_client_does_so_anew(bool signsAgain)
+    {
+        var source = new TestShard(EntityRequests.FirstRunsVersion);
+        Send(source, new Open(HasDelay: true), new Confirm());
+        await RunAsync(source, 0);
+        TestShard restored = source.Restore(incarnation: 8);
+        restored.Wait(HourMs / 2);
+
+        foreach (TestShard shard in signsAgain ? new[] { source, restored } : [source])
+        {
+            var sign = new EntityCall { Key = ByteString.CopyFromUtf8("loan/a"), Message = Encode(new Sign()) };
+            await HandleAsync(shard, sign, new Origin { Caller = 1, Sequence = 1 });
+        }
+
+        await RunAsync(restored, HourMs);
+
+        Assert.Equal(signsAgain, Assert.Single(ChargesOf(source)).Value != Assert.Single(ChargesOf(restored)).Value);
+    }
+
+    [Theory]
+    [InlineData(EntityRequests.ProcessVersion)]
+    [InlineData(EntityRequests.FirstRunsVersion)]
+    public async Task An_edit_that_meets_a_condition_is_new_work_also_beside_the_earlier_release(int version)
+    {
+        var shard = new TestShard(version);
+        Send(shard, new Open(HasDelay: true), new Confirm());
+        await RunAsync(shard, 0);
+        ByteString before = shard.Machine.Tables.RowOf("loan/a"u8).State;
+        ByteString signed = ByteString.CopyFromUtf8(before.ToStringUtf8().Replace("Signed\":false", "Signed\":true", StringComparison.Ordinal));
+        var put = new EntityCall { Key = ByteString.CopyFromUtf8("loan/a"), Message = new Message { Json = signed }, Repair = new Repair() };
+        var repair = new StateRepair(_build, put, marks: default, version, DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now));
+        Outcome edit = repair.ApplyTo(new StoredState(before), version: 0).Outcome;
+        EntityRequest request = shard.RequestOf("loan/a", edit);
+        edit.State = signed;
+        shard.Wait(5);
+
+        Assert.Equal(Verdict.Done, shard.Apply(request));
+        await RunAsync(shard, 0);
+
+        Assert.Equal((1, 0), CallsOf(shard));
     }
 
     [Fact]
@@ -228,7 +274,7 @@ public sealed class RepeatedKeysTests
         ByteString state = source.Machine.Tables.RowOf("loan/a"u8).State;
         var other = new TestShard(EntityRequests.PutBackMarksVersion, incarnation: 8);
         other.Wait(2 * HourMs);
-        var put = new Outcome { PutBack = ProcessRepair.Complete(_build.Require("loan"), "a", ByteString.Empty, state, given: null, now: default) };
+        Outcome put = ProcessRepair.Complete(_build.Require("loan"), "a", ByteString.Empty, state, given: null, now: default);
         EntityRequest request = other.RequestOf("loan/a", put);
         put.State = state;
         other.Apply(request);
@@ -433,7 +479,8 @@ public sealed class RepeatedKeysTests
         EntityType type = _build.Find(call.Key.Span)!;
         EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
         WorkSource source = SourceOf(shard, call.Key, origin) with { Firing = id };
-        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source };
+        WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
+        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source, WaitEnds = ends };
         var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
         (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services, now: now);
         KeyDoubts.Check(outcome, source, call.Key, logger: null);
@@ -445,94 +492,4 @@ public sealed class RepeatedKeysTests
     }
 
     internal sealed record EarlierContinueJob(StartJob<Pay> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause);
-
-    internal sealed record Open(bool HasDelay);
-
-    internal sealed record Postpone;
-
-    internal sealed record OfferRates;
-
-    internal sealed record Sign;
-
-    internal sealed record Confirm;
-
-    internal sealed record Note;
-
-    internal sealed record Pay(string What);
-
-    internal sealed record PayAll(string Invoices);
-
-    internal sealed record PayEach(string Invoices);
-
-    internal sealed record Compare;
-
-    internal sealed record Quote : IRequest<int>;
-
-    internal sealed record PayInvoice(string Invoice) : IHasSubject
-    {
-        string IHasSubject.Subject => Invoice;
-    }
-
-    internal sealed class LoanState : ProcessState
-    {
-        public bool IsSigned { get; set; }
-
-        public bool IsConfirmed { get; set; }
-
-        public int Notes { get; set; }
-    }
-
-    internal class EarlierLoan : Process<LoanState>
-    {
-        public void Handle(Sign _) => State.IsSigned = true;
-
-        public void Handle(Confirm _) => State.IsConfirmed = true;
-
-        public void Handle(Note _) => State.Notes++;
-
-        protected bool IsAgreed() => State.IsSigned && State.IsConfirmed;
-
-        protected Step Closed() => End();
-    }
-
-    internal sealed class Loan : EarlierLoan
-    {
-        public void Handle(Open open) => MoveTo(open.HasDelay ? WaitAnHour : Wait);
-
-        public void Handle(Pay pay) => Call("cards", pay);
-
-        public void Handle(PayAll all) => all.Invoices.ToList().ForEach(invoice => Call("cards", new PayInvoice($"{invoice}")));
-
-        public void Handle(PayEach each) => each.Invoices.ToList().ForEach(invoice => Call("cards", new Pay($"{invoice}")));
-
-        public void Handle(Compare _) => MoveTo(AskBanks);
-
-        public void Handle(Postpone _) => MoveTo(Sleep);
-
-        public void Handle(OfferRates _) => MoveTo(Offer);
-
-        private Step Offer() => When(IsAgreed, then: ChargeRates).Or(After(TimeSpan.FromHours(1), then: ChargeRates));
-
-        private Step ChargeRates()
-        {
-            Handle(new PayEach("ab"));
-            return GoTo(Closed);
-        }
-
-        private Step Sleep() => After(TimeSpan.FromHours(1), then: Charge);
-
-        private Step AskBanks() => Call("east", new Quote(), then: Quoted).Or(Call("west", new Quote(), then: Quoted));
-
-        private Step Quoted(Answer<Quote, int> _) => GoTo(Charge);
-
-        private Step Wait() => When(IsAgreed, then: Charge);
-
-        private Step WaitAnHour() => When(IsAgreed, then: Charge).Or(After(TimeSpan.FromHours(1), then: Charge));
-
-        private Step Charge()
-        {
-            Call("cards", new Pay("rate"));
-            return GoTo(Closed);
-        }
-    }
 }

@@ -76,14 +76,12 @@ internal static class HeldCalls
         }
         else if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
         {
-            PutBacksFeature.NoteForced(tables, entity, follower);
             Free(follower, letter, sentAt: 0);
             tables.Put(itemKey, follower);
         }
         else
         {
             LaneRow lane = tables.Lanes.Find(laneKey)!;
-            PutBacksFeature.NoteForced(tables, entity, lane.Head);
             Free(lane.Head, letter, context.Time.UnixMilliseconds);
             tables.Lanes.Retry(laneKey, lane, time: 0);
         }
@@ -92,7 +90,7 @@ internal static class HeldCalls
     /// <summary>When a message that a put-back repeats may first have reached another entity; 0 for other work.</summary>
     public static ulong FirstTimeOf(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
         item is { Queue: OwedQueues.Messages, FirstRun: { } first, Call.Message.Name: not ['$', ..] }
-        && !entity.SequenceEqual(item.Call.Key.Span) && PutBacksFeature.Repeats(tables, entity, first)
+        && !entity.SequenceEqual(item.Call.Key.Span) && PutBacksFeature.WasPutBack(tables, entity)
             ? first.From
             : 0;
 
@@ -105,7 +103,7 @@ internal static class HeldCalls
             || (machineVersion == EntityRequests.LongCallsVersion && HeadStart.IsOfPutBack(item.HeadStartMs));
         if (OwedQueues.IsOfEntities(item.Queue))
         {
-            bool isTooOld = AgeOfRepeat(tables, entity, item, context.Time) >= Receipts.KeyLifetimeMs;
+            bool isTooOld = AgeOfRepeat(item, context.Time) >= Receipts.KeyLifetimeMs;
             return (isInDoubt || isTooOld) && LeavesPutBack(tables, machineVersion, entity, item);
         }
 
@@ -121,17 +119,17 @@ internal static class HeldCalls
     /// How long ago a message that a put-back repeats may first have been sent; 0 for other work. An exported question knows its time, and the
     /// runtime's own messages can be repeated at any age.
     /// </summary>
-    private static ulong AgeOfRepeat(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item, LogTime now) => item switch
+    private static ulong AgeOfRepeat(OwedItem item, LogTime now) => item switch
     {
         not { Queue: OwedQueues.Messages, SentAt: 0, Call.Message.Name: not ['$', ..] } => 0,
-        { FirstRun: not null } => FirstTimeOf(tables, entity, item) is > 0 and var first ? Math.Max(1, now.MillisecondsSince(new LogTime(first))) : 0,
+        { FirstRun: { } first } => Math.Max(1, now.MillisecondsSince(new LogTime(first.From))),
         _ => HeadStart.IsOfPutBack(item.HeadStartMs) ? HeadStart.LengthOf(item.HeadStartMs) : 0,
     };
 
     /// <summary>A repeated message may wait until its receiver has forgotten the first time. By its first age, the receiver then says so.</summary>
     private static void KeepFirstAge(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {
-        if (AgeOfRepeat(tables, entity, item, context.Time) is > 0 and var ageMs && LeavesPutBack(tables, context.MachineVersion, entity, item))
+        if (AgeOfRepeat(item, context.Time) is > 0 and var ageMs && LeavesPutBack(tables, context.MachineVersion, entity, item))
         {
             item.SentAt = context.Time.UnixMilliseconds - Math.Min(ageMs, context.Time.UnixMilliseconds);
         }

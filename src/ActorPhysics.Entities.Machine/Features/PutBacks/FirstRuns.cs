@@ -10,9 +10,6 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class FirstRuns
 {
-    /// <summary>For work in a put-back that repeats nothing.</summary>
-    public static TimeRange None => new() { From = EntityRequests.MaxTime };
-
     /// <param name="known">What the line says; null if nothing.</param>
     /// <param name="headStart">The one that the put-back gives the work. It covers the time since the work was due.</param>
     public static TimeRange? OfPutBack(in ApplyContext context, TimeRange? known, ulong headStart)
@@ -39,7 +36,7 @@ internal static class FirstRuns
         }
 
         string? name = outcome.Timers.FirstOrDefault(static each => each.KeepsCause)?.Name
-            ?? (outcome.Origin is { Caller: 0 } && EndsWait(outcome) ? StepsFeature.DelayTimer : null);
+            ?? (outcome.Origin is null or { Caller: 0 } && EndsWait(outcome) ? StepsFeature.DelayTimer : null);
         TimeRange? taken = name is null ? null : TimerRows.Find(tables, entity, name)?.FirstRun;
         return taken is null || handled is null ? taken ?? handled : Between(Math.Min(taken.From, handled.From), Math.Max(taken.To, handled.To));
     }

@@ -19,24 +19,6 @@ internal sealed class PutBacksFeature : Feature
 
     public static bool WasPutBack(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity) is { Count: > 0 };
 
-    /// <summary>Whether the entity was put back, and its work with this first run may still repeat messages.</summary>
-    public static bool Repeats(EntityTables tables, ReadOnlySpan<byte> entity, TimeRange firstRun) =>
-        Find(tables, entity) is { Count: > 0 } row && row.CaughtUpWith < firstRun.To;
-
-    /// <summary>
-    /// Nothing tells when a loop without timers has passed its first run. So whoever forces a message that was sent over a day after the put-back
-    /// says that it has.
-    /// </summary>
-    public static void NoteForced(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
-    {
-        if (item is { Queue: OwedQueues.Messages, FirstRun: { } first } && item.Since > first.To + Receipts.KeyLifetimeMs
-            && Find(tables, entity) is { } row)
-        {
-            row.CaughtUpWith = Math.Max(row.CaughtUpWith, first.To);
-            Save(tables, entity, row);
-        }
-    }
-
     /// <summary>A timer that fires again leads to answers with the same ids. The state that was put back has not had those.</summary>
     public static void RenewReceipt(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
     {

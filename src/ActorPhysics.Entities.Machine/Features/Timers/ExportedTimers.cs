@@ -47,7 +47,7 @@ internal static class ExportedTimers
         foreach (TimerRow timer in timers)
         {
             timer.Cause = EffectIds.Adopt(timer.Cause, timer.Token, entity);
-            ulong overdueMs = FirstRuns.None.Equals(timer.FirstRun) ? 0 : context.Time.MillisecondsSince(new LogTime(timer.Due));
+            ulong overdueMs = context.Time.MillisecondsSince(new LogTime(timer.Due));
             timer.HeadStartMs = ExportedHeadStarts.PutBack(tables, context, timer.HeadStartMs, overdueMs);
             timer.FirstRun = FirstRuns.OfPutBack(context, timer.FirstRun, timer.HeadStartMs);
             TimerRows.Replace(tables, entity, timer, context.Time);
