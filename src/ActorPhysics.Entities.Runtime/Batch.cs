@@ -164,6 +164,9 @@ internal sealed class Batch(
 
             // The next call must see the tombstone, or the collections that come back.
             isFull |= outcome is { Erases: true } or { PutBack: not null };
+
+            // It must also know that an edit may have met a condition.
+            isFull |= _running.Call.Call.Repair is not null && outcome.Timers.Count > 0;
             if (hasLeftThread && !isFull)
             {
                 await new HandlerThread(this);

@@ -36,8 +36,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         EntityMarks marks = timer is null
             ? default
             : new EntityMarks { Firing = EffectIds.OfFiring(entity, timer), HeadStartOfFiring = HeadStart.Of(tables, timer, now) };
-        bool hasLostHistory = tables.Catalog is not { RestoredClock: 0, HasPutBacks: false };
-        if (hasLostHistory || batch.Exists(static each => each.IsDelivery || each.Call.Repair is not null))
+        if (batch.Exists(static each => each.IsDelivery || each.Call.Repair is not null))
         {
             marks = marks with { DueOfFiring = timer?.Due ?? 0, Restores = RestoreHistory.Read(tables, entity, machineVersion, now) };
         }

@@ -49,6 +49,14 @@ internal sealed class StepCauses
 
     private bool HasMoved => State.StepCount != _stepCount;
 
+    private WaitEnds Ends => _context.Process!.Ends;
+
+    private bool MarksRepeats => _context.Source.MachineVersion >= EntityRequests.FirstRunsVersion;
+
+    /// <summary>Whether a lost history may have used the ids that derive from the stored wait or from the handled work.</summary>
+    private bool IsRepeated =>
+        MarksRepeats && (_context.Source.MayRepeat || _stored is { IsRepeated: true } || Ends is { HasDelayDue: true, IsDelayNew: false });
+
     private ulong WaitsSince => (ulong)Math.Max(0, State.StepSince?.ToUnixTimeMilliseconds() ?? 0);
 
     private bool IsStoredWaitLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
@@ -141,7 +149,7 @@ internal sealed class StepCauses
         {
             _ when !HasMoved && !_hasEnded => _stored,
             null => new WaitCause(StoredCause.Create(_context), HasEnded: !HasMoved, IsLegacy: false),
-            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, _context.Source.RepeatsLegacy),
+            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, _context.Source.RepeatsLegacy, IsRepeated),
         };
         wait?.StoreIn(State, _entity);
     }
@@ -157,7 +165,7 @@ internal sealed class StepCauses
         {
             SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause)}"));
         }
-        else if (step == stepOfDelay && _context.Source.MachineVersion >= EntityRequests.FirstRunsVersion && FindHeadStartOfRival() == 0)
+        else if (step == stepOfDelay && MarksRepeats && Ends.IsDelayNew && !IsRepeated)
         {
             // A restore may undo this request, and the delay then repeats the step. A request after a restore is new work.
             SwitchTo(wait);

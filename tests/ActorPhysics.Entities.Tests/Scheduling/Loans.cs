@@ -11,6 +11,8 @@ internal static class Loans
 
     internal sealed record OfferRates;
 
+    internal sealed record Collect;
+
     internal sealed record Sign;
 
     internal sealed record Confirm;
@@ -39,6 +41,8 @@ internal static class Loans
         public bool IsConfirmed { get; set; }
 
         public int Notes { get; set; }
+
+        public int Rounds { get; set; }
     }
 
     internal class EarlierLoan : Process<LoanState>
@@ -76,6 +80,19 @@ internal static class Loans
         {
             Handle(new PayEach("ab"));
             return GoTo(Closed);
+        }
+
+        public void Handle(Collect _) => MoveTo(Gather);
+
+        private bool HasNotes() => State.Notes > 0;
+
+        private Step Gather() => When(HasNotes, then: ChargeNotes).Or(After(TimeSpan.FromHours(1), then: ChargeNotes));
+
+        private Step ChargeNotes()
+        {
+            Call("cards", new Pay($"round {++State.Rounds}"));
+            State.Notes = 0;
+            return State.Rounds < 3 ? GoTo(Gather) : End();
         }
 
         private Step Sleep() => After(TimeSpan.FromHours(1), then: Charge);

@@ -102,6 +102,26 @@ public sealed class RepeatedKeysTests
     }
 
     [Fact]
+    public async Task A_clients_call_is_new_work_in_every_later_wait_of_a_restored_loop()
+    {
+        var source = new TestShard(EntityRequests.FirstRunsVersion);
+        Send(source, new Collect());
+        await RunAsync(source, 0);
+        TestShard restored = source.Restore(incarnation: 8);
+        await RunAsync(restored, 0, HourMs, HourMs);
+        var note = new EntityCall { Key = ByteString.CopyFromUtf8("loan/a"), Message = Encode(new Note()) };
+
+        for (ulong call = 1; call <= 3; call++)
+        {
+            await HandleAsync(source, note, new Origin { Caller = 1, Sequence = call });
+        }
+
+        await HandleAsync(restored, note, new Origin { Caller = 2, Sequence = 1 });
+
+        Assert.Equal([true, true, false], ChargesOf(restored).Select(charge => ChargesOf(source)[charge.Key] == charge.Value));
+    }
+
+    [Fact]
     public async Task A_step_has_one_key_whichever_message_of_a_request_comes_last()
     {
         var twin = new TestShard(EntityRequests.KeptStateVersion);

@@ -36,7 +36,7 @@ internal static class FirstRuns
         }
 
         string? name = outcome.Timers.FirstOrDefault(static each => each.KeepsCause)?.Name
-            ?? (outcome.Origin is null or { Caller: 0 } && EndsWait(outcome) ? StepsFeature.DelayTimer : null);
+            ?? (outcome.Origin is { Caller: 0 } && EndsWait(outcome) ? StepsFeature.DelayTimer : null);
         TimeRange? taken = name is null ? null : TimerRows.Find(tables, entity, name)?.FirstRun;
         return taken is null || handled is null ? taken ?? handled : Between(Math.Min(taken.From, handled.From), Math.Max(taken.To, handled.To));
     }

@@ -40,6 +40,7 @@ internal sealed class StepsFeature : Feature
         if (TimerRows.Find(tables, entity.Span, DelayTimer) is { } delay)
         {
             ends.DelayDue = delay.Due;
+            ends.IsDelayNew = delay.Token > tables.Catalog.RestoredClock && delay.FirstRun is null;
         }
 
         if (TimerRows.Find(tables, entity.Span, CheckTimer) is { } check)
