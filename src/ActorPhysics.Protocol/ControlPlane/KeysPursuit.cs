@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 
@@ -25,9 +26,7 @@ internal sealed class KeysPursuit(ControlDesk desk)
             return;
         }
 
-        // What is being carried is for the handoff to say.
-        bool isSettled = desk.State.HandoffOf(group.Group) is not { Stage: > HandoffStage.Freezing };
-        if (isSettled && keys.Outgoing.IsNone && keys.Incoming.IsNone && Excess(group, keys) is var (excess, owner))
+        if (keys.Outgoing.IsNone && keys.Incoming.IsNone && Excess(group, keys) is var (excess, owner))
         {
             var version = new ShardMapVersion(keys.Version.Value + 1);
             SpaceId space = group.Charter.Keys!.Space;
@@ -49,16 +48,42 @@ internal sealed class KeysPursuit(ControlDesk desk)
             return null;
         }
 
-        foreach (Shard shard in map.Shards)
+        KeyRange? mapped = map.Shards.Where(shard => shard.Group == group.Group).Select(shard => (KeyRange?)shard.Range).FirstOrDefault();
+        Handoff? running = desk.State.HandoffOf(group.Group) is { Stage: > HandoffStage.Freezing } handoff ? handoff : null;
+        if (keys.Version >= map.Version || (running is null ? mapped : RangeBefore(running, group.Group, keys, mapped)) is not { } due)
         {
-            if (shard.Group == group.Group && keys.Version < map.Version)
-            {
-                KeyRange? above = shard.Range.To is { } to && (owned.To is not { } last || to < last) ? KeyRange.TryCreate(to, owned.To) : null;
-                KeyRange? below = shard.Range.From is { } from && (owned.From is not { } first || first < from) ? KeyRange.TryCreate(owned.From, from) : null;
-                return (above ?? below) is { } excess && map.Shards.FirstOrDefault(other => other.Range.Intersect(excess) is not null) is { } owner ? (excess, owner) : null;
-            }
+            return null;
         }
 
-        return null;
+        KeyRange? above = due.To is { } to && (owned.To is not { } last || to < last) ? KeyRange.TryCreate(to, owned.To) : null;
+        KeyRange? below = due.From is { } from && (owned.From is not { } first || first < from) ? KeyRange.TryCreate(owned.From, from) : null;
+        return (above ?? below) is { } excess && map.Shards.FirstOrDefault(other => other.Range.Intersect(excess) is not null) is { } owner
+            ? (excess, owner.Group == group.Group ? owner with { Group = running!.Giver } : owner)
+            : null;
+    }
+
+    /// <summary>
+    /// What a group must own to do its part of a handoff, since keys move only at the end of a range. Null if it cannot have forgotten an earlier
+    /// handoff, or if its own copy of the keys may be the last one.
+    /// </summary>
+    private KeyRange? RangeBefore(Handoff handoff, GroupId group, KeysReport keys, KeyRange? mapped)
+    {
+        if (keys.Version.Value + 1 >= handoff.Version.Value)
+        {
+            return null;
+        }
+
+        if (handoff.Stage == HandoffStage.Carrying)
+        {
+            return mapped;
+        }
+
+        if (group == handoff.Giver)
+        {
+            return mapped?.TryJoin(handoff.Range) ?? handoff.Range;
+        }
+
+        bool hasParcel = desk.SightOf(handoff.Giver)?.Report.Keys?.Outgoing == handoff.Id;
+        return hasParcel && mapped is { } whole && whole.TryCutOff(handoff.Range, out KeyRange? rest) ? rest : null;
     }
 }

@@ -396,7 +396,13 @@ internal sealed class AbstractCluster
         }
 
         KeyRange? joined = keys.Owned is { } left ? left.TryJoin(handoff.Range) : handoff.Range;
-        Assert.NotNull(joined);
+        if (joined is null)
+        {
+            // A real group refuses too. No controller can rule out that the taker has just forgotten a handoff.
+            Assert.True(group.IsBehind, $"{handoff} brings no neighbour of {keys.Owned}");
+            return new OrderOutcome(OrderEnd.Refused, "it is no neighbour");
+        }
+
         group.Hold(keys with { Owned = joined, Version = handoff.Version, LastTaken = handoff });
         return new OrderOutcome(OrderEnd.Done);
     }

@@ -287,6 +287,30 @@ public sealed class ConfigControllerTests
     [Trait(TestLevel.Name, TestLevel.Full)]
     public void Groups_that_begin_anew_without_their_last_entries_own_what_the_map_gives_them_in_the_end(ulong seed) => BeginAnew(seed, lostEntries: 3);
 
+    [Theory]
+    [InlineData(true, HandoffStage.Carrying)]
+    [InlineData(true, HandoffStage.Releasing)]
+    [InlineData(false, HandoffStage.Carrying)]
+    [InlineData(false, HandoffStage.Releasing)]
+    public void A_handoff_ends_although_a_recovered_group_has_forgotten_the_split_before_it(bool merges, HandoffStage stage)
+    {
+        AbstractCluster cluster = Serving();
+        var shard = cluster.State.Spaces["orders"].Map.Shards[0];
+        var split = new SplitShard("orders", shard.Id, At: null);
+        Assert.Equal(ConfigOutcome.Done, cluster.Ask(split).Outcome);
+        Assert.True(cluster.RunUntilSettled(Long));
+        Assert.Equal(ConfigOutcome.Done, cluster.Ask(merges ? new MergeShards("orders", shard.Id) : split).Outcome);
+        for (int step = 0; cluster.State.Handoffs.Values.Single().Stage != stage; step++)
+        {
+            Assert.InRange(step, 0, 10_000);
+            cluster.Run(TimeSpan.FromMilliseconds(1));
+        }
+
+        Assert.True(cluster.BeginAnew(shard.Group, cluster.State.Groups[shard.Group].Configuration.Members[0].Node, lostEntries: 3));
+
+        Calm(cluster);
+    }
+
     private static void BeginAnew(ulong seed, int lostEntries)
     {
         var policy = new ConfigPolicy { GiveUpAfter = TimeSpan.FromSeconds(20), Placement = new PlacementPolicy { RepairAfter = TimeSpan.FromSeconds(15) } };
