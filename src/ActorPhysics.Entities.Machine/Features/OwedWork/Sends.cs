@@ -52,19 +52,19 @@ internal static class Sends
 
     public static OwedItem ItemOf(
         in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs, TimeRange? firstRun) => new()
-    {
-        Id = id,
-        Queue = QueueOf(send),
-        Call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message, AnswerToken = send.WantsAnswer ? 1u : 0u },
-        Since = context.Time.UnixMilliseconds,
-        Name = send.Name,
-        Deadline = send.Deadline,
-        IsUnordered = send.IsUnordered,
-        LimitKey = send.LimitKey,
-        HeadStartMs = headStartMs,
-        FirstRun = firstRun,
-        AfterErasure = send.AfterErasure,
-    };
+        {
+            Id = id,
+            Queue = QueueOf(send),
+            Call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message, AnswerToken = send.WantsAnswer ? 1u : 0u },
+            Since = context.Time.UnixMilliseconds,
+            Name = send.Name,
+            Deadline = send.Deadline,
+            IsUnordered = send.IsUnordered,
+            LimitKey = send.LimitKey,
+            HeadStartMs = headStartMs,
+            FirstRun = firstRun,
+            AfterErasure = send.AfterErasure,
+        };
 
     public static void EndOverdueCalls(EntityTables tables, in ApplyContext context, int limit)
     {

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Hosts.Tests.Entities.Shop;
+using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Calls;
 
