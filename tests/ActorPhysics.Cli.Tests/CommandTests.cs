@@ -142,7 +142,8 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_bench_measures_and_reports(string kind)
     {
-        (CliResult bench, _) = await BenchAsync(500, kind, "--clients", "8", "--warm-up-seconds", "0.1", "--value-bytes", "64", "--keys", "100", "--json");
+        (CliResult bench, _) = await BenchAsync(
+            500, kinds: 1, kind, "--clients", "8", "--warm-up-seconds", "0.1", "--value-bytes", "64", "--keys", "100", "--json");
 
         Assert.True(bench.ExitCode == 0, bench.ToString());
         JsonElement report = JsonDocument.Parse(bench.Output).RootElement;
@@ -157,7 +158,9 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_paced_bench_of_a_profile_accounts_for_every_request_that_was_due()
     {
-        (CliResult bench, int windowMs) = await BenchAsync(1000, "--profile", "ycsb-f", "--rate", "100", "--clients", "4", "--warmup", "0.1", "--value-bytes", "64", "--keys", "50", "--json");
+        (CliResult bench, int windowMs) = await BenchAsync(
+            1000, kinds: 2, "--profile", "ycsb-f", "--rate", "100", "--clients", "4", "--warmup", "0.1", "--value-bytes", "64",
+            "--keys", "50", "--json");
 
         Assert.True(bench.ExitCode == 0, bench.ToString());
         JsonElement report = JsonDocument.Parse(bench.Output).RootElement;
@@ -188,12 +191,13 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
         Assert.Contains("in use", history.FirstError, StringComparison.Ordinal);
     }
 
-    /// <summary>A busy machine may answer nothing within the window, so it grows until something was measured.</summary>
-    private async Task<(CliResult Result, int WindowMs)> BenchAsync(int windowMs, params string[] arguments)
+    /// <summary>A busy machine may answer nothing within the window, so it grows until each kind of operation was measured.</summary>
+    private async Task<(CliResult Result, int WindowMs)> BenchAsync(int windowMs, int kinds, params string[] arguments)
     {
         CliResult bench = await Cluster.RunAsync(["bench", .. arguments, "--seconds", $"{windowMs}ms"]);
-        bool isEmpty = bench.Output.StartsWith('{') && JsonDocument.Parse(bench.Output).RootElement.GetProperty("operations").GetInt64() == 0;
-        return isEmpty && windowMs < Cli.Patience.TotalMilliseconds / 4 ? await BenchAsync(windowMs * 2, arguments) : (bench, windowMs);
+        bool isEmpty = bench.Output.StartsWith('{') && JsonDocument.Parse(bench.Output).RootElement is var report
+            && (report.GetProperty("operations").GetInt64() == 0 || report.GetProperty("perOperation").GetArrayLength() < kinds);
+        return isEmpty && windowMs < Cli.Patience.TotalMilliseconds / 4 ? await BenchAsync(windowMs * 2, kinds, arguments) : (bench, windowMs);
     }
 }
 

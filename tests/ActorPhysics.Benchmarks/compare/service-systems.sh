@@ -54,7 +54,7 @@ build_machine() {
   create_template machine --machine
   cp "$sources"/TemplateBank/*.cs "$builds/machine"
   replace "$builds/machine/Program.cs" 'AddGroup<Bank>("bank")' 'AddSpace<Bank>("bank", shards: 4)'
-  replace "$builds/machine/Program.cs" 'app.MapPost("/deposits"' 'Transfers.Map(app); app.MapPost("/deposits"'
+  replace "$builds/machine/Program.cs" 'api.MapPost("/deposits"' 'Transfers.Map(app); api.MapPost("/deposits"'
   publish_template machine
 }
 build_orleans() { build_release tests/ActorPhysics.Peers; }
