@@ -167,6 +167,11 @@ internal static class EntityCommands
             Conclude(write, origin, reply, outcome.NextDue, outcome.KeepsReceipt);
         }
 
+        if (outcome.PutBack is not null)
+        {
+            UndoneSteps.Note(write, outcome.State.Span);
+        }
+
         if (outcome.HasState || IsSeenAsDeletion(write, place))
         {
             ChangeState(write, outcome, patch);

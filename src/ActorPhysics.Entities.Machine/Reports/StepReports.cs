@@ -1,6 +1,4 @@
-using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -70,28 +68,9 @@ internal static class StepReports
         return new ProcessRow
         {
             Key = ByteString.CopyFrom(entity),
-            Step = TextOf(state, "step"u8),
-            Since = TimeOf(TextOf(state, "stepSince"u8)),
-            OverdueAt = TimeOf(TextOf(state, "overdueAt"u8)),
+            Step = StepJson.StepOf(state),
+            Since = StepJson.TimeOf(state, "stepSince"u8),
+            OverdueAt = StepJson.TimeOf(state, "overdueAt"u8),
         };
-    }
-
-    private static ulong TimeOf(string text) =>
-        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
-            ? (ulong)Math.Max(0, time.ToUnixTimeMilliseconds())
-            : 0;
-
-    /// <summary>Empty unless the member is a string.</summary>
-    public static string TextOf(ReadOnlySpan<byte> state, ReadOnlySpan<byte> member)
-    {
-        try
-        {
-            var reader = new Utf8JsonReader(state);
-            return reader.Read() && IndexRows.TryEnter(ref reader, member) ? reader.GetString() ?? "" : "";
-        }
-        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
-        {
-            return "";
-        }
     }
 }

@@ -26,6 +26,7 @@ internal sealed class StepCauses
     private ByteString? _causeOfLastStep;
     private ByteString? _replacement;
     private bool _hasEnded;
+    private bool _hasMetRival;
 
     // How many sends and timers of the outcome have their cause.
     private int _sends;
@@ -43,7 +44,7 @@ internal sealed class StepCauses
     }
 
     /// <summary>Null unless a step has run whose work needs a mark that the handled message lacks.</summary>
-    public StepDoubt? Doubt { get; private set; }
+    public RepeatedStep? Repeat { get; private set; }
 
     private ProcessState State => (ProcessState)_context.State;
 
@@ -66,17 +67,18 @@ internal sealed class StepCauses
     {
         _hasEnded = _context.Source.TakesCauses && !HasMoved;
         bool hasRival = Array.Exists(_waits, other => other != wait && other.Then == wait.Then);
+        _hasMetRival |= hasRival && wait.Kind == StoredWait.Condition;
         if (hasRival && IsStoredWaitLegacy && FindLostMs() is { } lostMs)
         {
-            RaiseDoubt(lostMs);
+            MarkAsRepeated(lostMs);
         }
         else if (wait.Kind == StoredWait.Condition ? MayRepeatLegacyWait() : HasLostDelay())
         {
-            RaiseDoubt(lengthMs: 0);
+            MarkAsRepeated(lengthMs: 0);
         }
         else if (hasRival && !_context.Source.MayRepeat && FindHeadStartOfRival() is > 0 and var headStart)
         {
-            RaiseDoubt(headStart, KeyDoubt.None);
+            MarkAsRepeated(headStart, KeyDoubt.None);
         }
 
         if (!_hasEnded || _stored is null)
@@ -99,7 +101,7 @@ internal sealed class StepCauses
     {
         if (step.Next is null && _context.Source.RepeatsLegacy)
         {
-            RaiseDoubt(lengthMs: 0);
+            MarkAsRepeated(lengthMs: 0);
         }
         else if (step.Next is null && _cause is not null)
         {
@@ -138,6 +140,11 @@ internal sealed class StepCauses
         if (_replacement is not null)
         {
             SwitchTo(_cause);
+        }
+
+        if (_hasMetRival && _stored is not null && _context.Logger is { } logger && _context.Process!.Type.MustHaveLooped(_stepCount))
+        {
+            _context.Type.Types.SubjectWarnings.CheckRound(_context.Outcome, _stored.Id, _context.Type, logger);
         }
 
         if (!_context.Source.TakesCauses || _context.Outcome.Deleted || State.GetWaits().Length == 0)
@@ -203,11 +210,11 @@ internal sealed class StepCauses
     };
 
     /// <summary>A client's own call is new work.</summary>
-    private void RaiseDoubt(ulong lengthMs, KeyDoubt doubt = KeyDoubt.Release)
+    private void MarkAsRepeated(ulong lengthMs, KeyDoubt doubt = KeyDoubt.Release)
     {
         if (_context.Source.Id is not null)
         {
-            Doubt ??= new StepDoubt(_context.Outcome, doubt, lengthMs);
+            Repeat ??= new RepeatedStep(_context.Outcome, doubt, lengthMs);
         }
     }
 

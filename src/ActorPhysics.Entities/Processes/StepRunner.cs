@@ -17,7 +17,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
     /// <summary>The key of the step's name in the <see cref="Exception.Data"/> of what it has thrown.</summary>
     public const string FailedStepKey = "ActorPhysics.Step";
 
-    private const int MaxStepsInRow = 100;
+    private const int MaxStepsInRow = StepsFeature.MaxStepsInRow;
     private static readonly TimeSpan Grace = TimeSpan.FromHours(1);
 
     // A handler may replace the state with an object that does not know the step.
@@ -53,7 +53,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         ByteString reply = await DispatchAsync(handler, request).ConfigureAwait(true);
         Causes.Finish();
         await Work.FinishAsync(isWaiting: !context.Outcome.Deleted && _waits is not [], _end).ConfigureAwait(true);
-        Causes.Doubt?.MarkLaterWork();
+        Causes.Repeat?.MarkLaterWork();
         return reply;
     }
 

@@ -22,7 +22,7 @@ internal static partial class KeyDoubts
 
         if (source.MayRepeat || RepeatedWork.HasDoubt(outcome))
         {
-            MarkKeysByOrder(SendsOf(outcome).Where(send => source.MayRepeat || send.HeadStartMs != 0));
+            MarkKeysByOrder(source.MayRepeat ? SendsOf(outcome) : SendsOf(outcome).Where(static send => send.HeadStartMs != 0));
         }
 
         bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);

@@ -5,10 +5,11 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Types;
 
-/// <summary>Logs once for each kind of call whose idempotency keys depend on the order in which a handler makes it. Thread-safe.</summary>
+/// <summary>Logs once for each kind of call whose idempotency keys depend on its place in a handler or a loop. Thread-safe.</summary>
 internal sealed partial class SubjectWarnings
 {
     private readonly ConcurrentDictionary<(string Type, string Request), bool> _logged = [];
+    private readonly ConcurrentDictionary<(string Type, string Request), bool> _loggedLoops = [];
 
     /// <param name="outcome">Of a timer or a message, which a restore may repeat.</param>
     public void Check(Outcome outcome, EntityType type, ILogger? logger)
@@ -28,6 +29,18 @@ internal sealed partial class SubjectWarnings
         }
     }
 
+    /// <param name="round">The cause of a step that a process runs in a loop, and that requests can bring about before its delay.</param>
+    public void CheckRound(Outcome outcome, ByteString round, EntityType type, ILogger logger)
+    {
+        foreach (Send call in outcome.Sends)
+        {
+            if (call is { HasDestination: true, Subject: "" } && call.Cause == round && _loggedLoops.TryAdd((type.Name, call.Message.Name), true))
+            {
+                KeysFollowRounds(logger, type.Name, call.Destination, call.Message.Name);
+            }
+        }
+    }
+
     [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "{Type}/{Id} may have begun these calls or children before a restore or put-back, and their idempotency keys follow from their "
@@ -39,4 +52,10 @@ internal sealed partial class SubjectWarnings
         Message = "A handler of '{Type}' makes several calls to '{Destination}' ({Request}) whose idempotency keys follow from their order. A "
             + "restore cannot tell which had which key, and holds them if they differ. Let the request implement IHasSubject")]
     private static partial void KeysFollowOrder(ILogger logger, string type, string destination, string request);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The process '{Type}' calls '{Destination}' ({Request}) in a loop whose idempotency keys follow from the round. After a restore, a "
+            + "round has its former key even if it finds other work, which a provider then ignores. Let the request implement IHasSubject")]
+    private static partial void KeysFollowRounds(ILogger logger, string type, string destination, string request);
 }

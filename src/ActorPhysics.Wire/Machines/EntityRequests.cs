@@ -75,6 +75,9 @@ internal static class EntityRequests
     /// <summary>From this version on, work that a put-back repeats knows when it may first have run.</summary>
     public const int FirstRunsVersion = 16;
 
+    /// <summary>From this version on, a put-back counts the steps of a process that it undoes.</summary>
+    public const int UndoneStepsVersion = 17;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 

@@ -1,5 +1,4 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
@@ -15,14 +14,12 @@ using static ActorPhysics.Entities.Tests.Scheduling.Loans;
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
 /// <summary>Real handlers on a shard and on its backup, where the same work comes about in another way.</summary>
-public sealed class RepeatedKeysTests
+public sealed class RepeatedKeysTests : LoanHarness
 {
-    private const ulong HourMs = 3_600_000;
     private const string Hourly = "0 * * * *";
 
     private readonly TestShard _shard = new(EntityRequests.KeptStateVersion);
     private readonly TestShard _earlier = new(EntityRequests.ProcessVersion);
-    private EntityTypes _build = BuildOf(typeof(Loan));
 
     [Theory]
     [InlineData(true, Hourly, 3)]
@@ -89,7 +86,7 @@ public sealed class RepeatedKeysTests
         ByteString before = shard.Machine.Tables.RowOf("loan/a"u8).State;
         ByteString signed = ByteString.CopyFromUtf8(before.ToStringUtf8().Replace("Signed\":false", "Signed\":true", StringComparison.Ordinal));
         var put = new EntityCall { Key = ByteString.CopyFromUtf8("loan/a"), Message = new Message { Json = signed }, Repair = new Repair() };
-        var repair = new StateRepair(_build, put, marks: default, version, DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now));
+        var repair = new StateRepair(Build, put, marks: default, version, DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now));
         Outcome edit = repair.ApplyTo(new StoredState(before), version: 0).Outcome;
         EntityRequest request = shard.RequestOf("loan/a", edit);
         edit.State = signed;
@@ -151,7 +148,7 @@ public sealed class RepeatedKeysTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_step_that_a_build_has_lacked_keeps_its_key(bool hasDelay)
+    public async Task A_step_that_aBuild_has_lacked_keeps_its_key(bool hasDelay)
     {
         Send(_shard, new Open(hasDelay));
         await RunAsync(_shard, 0);
@@ -159,11 +156,11 @@ public sealed class RepeatedKeysTests
         TestShard restored = _shard.Restore(incarnation: 8);
         await RunAsync(_shard, 0);
 
-        _build = BuildOf(typeof(EarlierLoan));
+        Build = BuildOf(typeof(EarlierLoan));
         restored.Paused = PausedQueues.All;
         await DeliverAsync(restored, Assert.Single(restored.Plan()));
         await DeliverAsync(restored, Assert.Single(restored.Plan()));
-        _build = BuildOf(typeof(Loan));
+        Build = BuildOf(typeof(Loan));
         await RunAsync(restored, 1);
 
         Assert.Equal(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(restored)));
@@ -294,7 +291,7 @@ public sealed class RepeatedKeysTests
         ByteString state = source.Machine.Tables.RowOf("loan/a"u8).State;
         var other = new TestShard(EntityRequests.PutBackMarksVersion, incarnation: 8);
         other.Wait(2 * HourMs);
-        Outcome put = ProcessRepair.Complete(_build.Require("loan"), "a", ByteString.Empty, state, given: null, now: default);
+        Outcome put = ProcessRepair.Complete(Build.Require("loan"), "a", ByteString.Empty, state, given: null, now: default);
         EntityRequest request = other.RequestOf("loan/a", put);
         put.State = state;
         other.Apply(request);
@@ -411,29 +408,9 @@ public sealed class RepeatedKeysTests
         Assert.Equal(new EarlierContinueJob(next.Job, next.After, next.BeganAt, next.Pause), read);
     }
 
-    private static EntityTypes BuildOf(Type loan)
-    {
-        var types = new EntityTypes();
-        types.Add(loan, "loan");
-        return types;
-    }
-
     private static Dictionary<string, ByteString> ChargesOf(TestShard shard) => OwedListing
         .ReadPendingOf(shard.Machine.Tables, ByteString.CopyFromUtf8("loan/a"))
         .ToDictionary(item => item.Call.Message.Json.ToStringUtf8(), item => item.Id, StringComparer.Ordinal);
-
-    private static WorkSource SourceOf(TestShard shard, ByteString entity, Origin origin)
-    {
-        EntityTables tables = shard.Machine.Tables;
-        TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
-        var marks = new EntityMarks
-        {
-            HeadStartOfFiring = timer is null ? 0 : HeadStart.Of(tables, timer, new LogTime(shard.Now)),
-            DueOfFiring = timer?.Due ?? 0,
-            Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, new LogTime(shard.Now)),
-        };
-        return marks.SourceOf(origin, shard.State.MachineVersion, shard.Now);
-    }
 
     private static TestShard RestoreAndUpgrade(TestShard shard, ulong afterMs = 0)
     {
@@ -447,18 +424,13 @@ public sealed class RepeatedKeysTests
 
     private async Task DeclareAsync(TestShard shard, string times, bool catchesUp)
     {
-        _build = BuildOf(typeof(Loan));
+        Build = BuildOf(typeof(Loan));
         var schedule = new Schedule { Cron = times, TimeZone = "UTC" };
-        _build.AddSchedule("fee", new DeclaredSchedule(schedule, typeof(Loan), time => ("a", new Pay($"{time:HH}")), catchesUp));
-        EntityType type = _build.Require(typeof(ScheduleEntity));
+        Build.AddSchedule("fee", new DeclaredSchedule(schedule, typeof(Loan), time => ("a", new Pay($"{time:HH}")), catchesUp));
+        EntityType type = Build.Require(typeof(ScheduleEntity));
         var declare = new DeclareSchedule(times, "UTC", DateTimeOffset.MaxValue);
         await HandleAsync(shard, new EntityCall { Key = type.KeyOf("fee"), Message = type.HandlerOf(declare).Encode(declare) }, new Origin());
     }
-
-    private Message Encode(object message) => _build.Require("loan").HandlerOf(message).Encode(message);
-
-    private void Send(TestShard shard, params object[] messages) =>
-        shard.Commit("bank/a", TestShard.Sending(messages.Select(each => new Send(TestShard.Message("loan/a")) { Message = Encode(each) })));
 
     private async Task SignAsync(TestShard shard, bool beforePendingWork = false)
     {
@@ -470,45 +442,6 @@ public sealed class RepeatedKeysTests
 
         Send(shard, messages);
         await RunAsync(shard, 0);
-    }
-
-    /// <summary>Handles all timers and messages after each pause. The calls stay pending.</summary>
-    private async Task RunAsync(TestShard shard, params ulong[] pausesMs)
-    {
-        shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
-        foreach (ulong pause in pausesMs)
-        {
-            for (shard.Wait(pause); shard.Plan() is [_, ..] attempts; shard.Wait(0))
-            {
-                foreach (Attempt attempt in attempts)
-                {
-                    await DeliverAsync(shard, attempt);
-                }
-            }
-        }
-    }
-
-    private async Task DeliverAsync(TestShard shard, Attempt attempt)
-    {
-        await HandleAsync(shard, attempt.Item.Call, shard.OriginOf(attempt), attempt.Item.Id);
-        shard.End(attempt, AttemptResult.Done());
-    }
-
-    private async Task HandleAsync(TestShard shard, EntityCall call, Origin origin, ByteString? id = null)
-    {
-        EntityType type = _build.Find(call.Key.Span)!;
-        EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
-        WorkSource source = SourceOf(shard, call.Key, origin) with { Firing = id };
-        WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
-        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source, WaitEnds = ends };
-        var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
-        (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services, now: now);
-        KeyDoubts.Check(outcome, source, call.Key, logger: null);
-        outcome.Origin = origin;
-        outcome.NextDue = call.Schedule is null ? 0 : Calendar.FindNext(call.Schedule, shard.Now);
-        outcome.FitTo(shard.State.MachineVersion, row.State);
-        var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
-        Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
     }
 
     internal sealed record EarlierContinueJob(StartJob<Pay> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause);

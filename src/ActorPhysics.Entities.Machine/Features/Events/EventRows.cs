@@ -45,7 +45,7 @@ internal static class EventRows
             long oldest = Math.Max(erased.First, head.Count - MaxErasedClocks + 1);
             for (long number = head.Count; number >= oldest && context.MachineVersion >= EntityRequests.ErasureMarkVersion; number--)
             {
-                mark.ErasedClocks.Add(HashOfClock(tables.Find(KeyOf(entity, number), EventRow.Parser)!.Clock));
+                mark.ErasedClocks.Add(HashOfClock(Read(tables, entity, number).Clock));
             }
 
             head.ErasedThrough = head.Count;
@@ -86,7 +86,27 @@ internal static class EventRows
 
     /// <summary>The clock of the mark of the entity's last erasure; 0 if it has none.</summary>
     public static ulong ErasedAt(EntityTables tables, ReadOnlySpan<byte> entity) =>
-        HeadOf(tables, entity).ErasedThrough is > 0 and var last ? tables.Find(KeyOf(entity, last + 1), EventRow.Parser)!.Clock : 0;
+        HeadOf(tables, entity).ErasedThrough is > 0 and var last ? Read(tables, entity, last + 1).Clock : 0;
+
+    public static HistoryHead HeadOf(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        tables.Find(HeadKeyOf(entity), HistoryHead.Parser) ?? new HistoryHead();
+
+    /// <param name="number">Of an event that is not erased.</param>
+    public static EventRow Read(EntityTables tables, ReadOnlySpan<byte> entity, long number) => tables.Find(KeyOf(entity, number), EventRow.Parser)!;
+
+    /// <summary>The number of the first event from that time on that is not erased, or else the next number.</summary>
+    public static long FindFirstSince(EntityTables tables, ReadOnlySpan<byte> entity, ulong time)
+    {
+        HistoryHead head = HeadOf(tables, entity);
+        (long low, long high) = (head.ErasedThrough + 1, head.Count + 1);
+        while (low < high)
+        {
+            long middle = low + ((high - low) / 2);
+            (low, high) = Read(tables, entity, middle).Time < time ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
 
     public static HistoryPage ReadHistory(EntityTables tables, ReadOnlySpan<byte> entity, ReadHistory read)
     {
@@ -119,7 +139,7 @@ internal static class EventRows
         long number = before == 0 ? head.Count : Math.Min(before - 1, head.Count);
         for (int bytes = 0; number > head.ErasedThrough && page.Events.Count < most && bytes < EntityQueries.PageBytes; number--)
         {
-            EventRow row = tables.Find(KeyOf(entity, number), EventRow.Parser)!;
+            EventRow row = Read(tables, entity, number);
             page.Events.Add(row);
             bytes += row.CalculateSize();
         }
@@ -191,9 +211,6 @@ internal static class EventRows
         EventRow next = cursor.MoveNext() ? EventRow.Parser.ParseFrom(cursor.Value) : new EventRow();
         return next.Number == number ? HashOfClock(next.Clock) : ErasedClockIn(next, number);
     }
-
-    private static HistoryHead HeadOf(EntityTables tables, ReadOnlySpan<byte> entity) =>
-        tables.Find(HeadKeyOf(entity), HistoryHead.Parser) ?? new HistoryHead();
 
     private static byte[] HeadKeyOf(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Histories, entity, []);
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -22,6 +23,18 @@ internal static class FirstRuns
 
     /// <summary>For work that follows after a delay. Null if the put-back came before that had passed.</summary>
     public static TimeRange? After(TimeRange? firstRun, ulong delayMs) => firstRun is null ? null : Between(firstRun.From + delayMs, firstRun.To);
+
+    /// <summary>For a timer that is being set. A calendar timer has its due time in its id, so it repeats nothing.</summary>
+    public static TimeRange? OfTimer(in EntityWrite write, TimerRow timer, TimeRange? ofSetter)
+    {
+        if (ofSetter is null || timer.Schedule is not null)
+        {
+            return null;
+        }
+
+        bool mayHaveEndedAtOnce = timer is { Name: StepsFeature.DelayTimer, Message: not null } && UndoneSteps.TryTakeVisit(write);
+        return After(ofSetter, mayHaveEndedAtOnce ? 0 : new LogTime(timer.Due).MillisecondsSince(write.Context.Time));
+    }
 
     /// <summary>
     /// What an outcome passes on. It can take over the work of a timer: a schedule does when it gets new times, and a process when another wait

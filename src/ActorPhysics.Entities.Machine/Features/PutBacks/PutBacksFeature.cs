@@ -117,6 +117,15 @@ internal sealed class PutBacksFeature : Feature
 
     public override void OnMerge(EntityTables tables, Catalog arriving) => tables.ChangeCatalog().HasPutBacks |= arriving.HasPutBacks;
 
+    public static PutBackRow? Find(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        tables.Catalog.HasPutBacks ? tables.Find(KeyOf(entity), PutBackRow.Parser) : null;
+
+    public static void Save(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row)
+    {
+        tables.ChangeCatalog().HasPutBacks = true;
+        tables.Put(KeyOf(entity), row);
+    }
+
     private static void Begin(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, ulong token)
     {
         ItemRows.DropAll(tables, entity, row.Staged ?? new EntityRow());
@@ -125,15 +134,6 @@ internal sealed class PutBacksFeature : Feature
         row.StagedTimers = null;
         row.Token = token;
         row.Pages = 0;
-    }
-
-    private static PutBackRow? Find(EntityTables tables, ReadOnlySpan<byte> entity) =>
-        tables.Catalog.HasPutBacks ? tables.Find(KeyOf(entity), PutBackRow.Parser) : null;
-
-    private static void Save(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row)
-    {
-        tables.ChangeCatalog().HasPutBacks = true;
-        tables.Put(KeyOf(entity), row);
     }
 
     private static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.PutBacks, .. entity];

@@ -75,9 +75,9 @@ internal static class RepeatedWaits
     {
         ulong lengthMs = 0;
         ulong longestMs = 0;
-        foreach (string wait in StepReports.TextOf(state.Span, "_stepWaits"u8).Split(", "))
+        foreach (string[] wait in StepJson.WaitsOf(state.Span))
         {
-            switch (wait.Split(' '))
+            switch (wait)
             {
                 case ["after", var text, ..] when TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan length):
                     lengthMs = (ulong)Math.Max(0, length.TotalMilliseconds);

@@ -16,6 +16,9 @@ internal sealed class StepsFeature : Feature
     public const string CheckTimer = "$step-check";
     public const string EnteredEvent = "$step";
 
+    /// <summary>How many steps one run may make without waiting. It decides replicated state, so it cannot change.</summary>
+    public const int MaxStepsInRow = 100;
+
     // It decides replicated state, so it cannot change. A further answer counts from when it is handled.
     private const int MaxAnswers = 1024;
 

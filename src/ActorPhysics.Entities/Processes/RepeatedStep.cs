@@ -7,7 +7,7 @@ namespace ActorPhysics.Entities.Processes;
 /// <summary>Is made before a step that may have run in a lost history. What the handler has done until then gets no mark.</summary>
 /// <param name="doubt">None if the step had the same ids then.</param>
 /// <param name="lengthMs">For how long the former cluster may have gone on after that step.</param>
-internal sealed class StepDoubt(Outcome outcome, KeyDoubt doubt, ulong lengthMs)
+internal sealed class RepeatedStep(Outcome outcome, KeyDoubt doubt, ulong lengthMs)
 {
     private readonly HashSet<object> _certain = new([.. KeyDoubts.SendsOf(outcome), .. outcome.Timers], ReferenceEqualityComparer.Instance);
 

@@ -1,0 +1,86 @@
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Tests.FanOuts;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>Runs the real handlers of the process <c>loan/a</c> on a <see cref="TestShard"/>.</summary>
+public abstract class LoanHarness
+{
+    private protected const ulong HourMs = 3_600_000;
+
+    private protected EntityTypes Build { get; set; } = BuildOf(typeof(Loans.Loan));
+
+    private protected LogLines Log { get; } = [];
+
+    private protected static EntityTypes BuildOf(Type loan)
+    {
+        var types = new EntityTypes();
+        types.Add(loan, "loan");
+        return types;
+    }
+
+    private protected Message Encode(object message) => Build.Require("loan").HandlerOf(message).Encode(message);
+
+    private protected void Send(TestShard shard, params object[] messages) =>
+        shard.Commit("bank/a", TestShard.Sending(messages.Select(each => new Send(TestShard.Message("loan/a")) { Message = Encode(each) })));
+
+    /// <summary>Handles all timers and messages after each pause. The calls stay pending.</summary>
+    private protected async Task RunAsync(TestShard shard, params ulong[] pausesMs)
+    {
+        shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
+        foreach (ulong pause in pausesMs)
+        {
+            for (shard.Wait(pause); shard.Plan() is [_, ..] attempts; shard.Wait(0))
+            {
+                foreach (Attempt attempt in attempts)
+                {
+                    await DeliverAsync(shard, attempt);
+                }
+            }
+        }
+    }
+
+    private protected async Task DeliverAsync(TestShard shard, Attempt attempt)
+    {
+        await HandleAsync(shard, attempt.Item.Call, shard.OriginOf(attempt), attempt.Item.Id);
+        shard.End(attempt, AttemptResult.Done());
+    }
+
+    private protected async Task HandleAsync(TestShard shard, EntityCall call, Origin origin, ByteString? id = null)
+    {
+        EntityType type = Build.Find(call.Key.Span)!;
+        EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
+        WorkSource source = SourceOf(shard, call.Key, origin) with { Firing = id };
+        WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
+        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source, WaitEnds = ends, Flows = new FlowHost(Log) };
+        var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
+        (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services, now: now);
+        KeyDoubts.Check(outcome, source, call.Key, logger: null);
+        outcome.Origin = origin;
+        outcome.NextDue = call.Schedule is null ? 0 : Calendar.FindNext(call.Schedule, shard.Now);
+        outcome.FitTo(shard.State.MachineVersion, row.State);
+        var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
+        Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
+    }
+
+    private static WorkSource SourceOf(TestShard shard, ByteString entity, Origin origin)
+    {
+        EntityTables tables = shard.Machine.Tables;
+        TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
+        var marks = new EntityMarks
+        {
+            HeadStartOfFiring = timer is null ? 0 : HeadStart.Of(tables, timer, new LogTime(shard.Now)),
+            DueOfFiring = timer?.Due ?? 0,
+            Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, new LogTime(shard.Now)),
+        };
+        return marks.SourceOf(origin, shard.State.MachineVersion, shard.Now);
+    }
+}

@@ -1,0 +1,247 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>A loan pays a rate each month, or when it is asked to. After a put-back, the rates that it had paid early must not go out again.</summary>
+public sealed class UndoneStepsTests : LoanHarness
+{
+    private const ulong MonthMs = 30 * 24 * HourMs;
+
+    private static readonly ByteString Key = ByteString.CopyFromUtf8("loan/a");
+
+    private TestShard _shard = new(EntityRequests.UndoneStepsVersion);
+
+    public UndoneStepsTests()
+    {
+        Build = BuildOf(typeof(MonthlyLoan));
+        Build.Add(typeof(Wallet), "wallet");
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(1, true)]
+    [InlineData(3, true)]
+    public async Task Exactly_the_rates_that_were_paid_early_are_held(int early, bool neverWaits)
+    {
+        EntityCall line = await OpenAsync(rates: 5);
+        await RunAsync(_shard, neverWaits ? 0 : HourMs);
+        await PayEarlyAsync(early);
+
+        PutBack(line);
+
+        Assert.Equal((early, 5), await FinishAsync());
+    }
+
+    [Fact]
+    public async Task Rates_from_before_the_backup_cause_no_hold()
+    {
+        await OpenAsync(rates: 6);
+        await RunAsync(_shard, HourMs, MonthMs, MonthMs);
+        EntityCall line = Export();
+        await PayEarlyAsync(2);
+
+        PutBack(line);
+
+        Assert.Equal((2, 6), await FinishAsync());
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task A_loan_that_has_removed_itself_without_a_wait_pays_no_rate_again(bool isErased, bool beginsAnew)
+    {
+        EntityCall line = await OpenAsync(rates: 3);
+        await PayEarlyAsync(3);
+        if (isErased)
+        {
+            _shard.Commit("loan/a", new Outcome { Deleted = true, Erases = true });
+        }
+
+        if (beginsAnew)
+        {
+            await OpenAsync(rates: 1);
+        }
+
+        PutBack(line);
+
+        Assert.Equal((3, 3), await FinishAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_second_put_back_forgets_no_rate(bool isOfLaterLine)
+    {
+        EntityCall line = await OpenAsync(rates: 9);
+        await PayEarlyAsync(3);
+        PutBack(line);
+        await RunAsync(_shard, 0);
+        line = isOfLaterLine ? Export() : line;
+        await RunAsync(_shard, MonthMs);
+        _shard.ChangeDead(DeadLetterAction.Drop);
+
+        PutBack(line);
+
+        // The first rate of the later line is overdue.
+        Assert.Equal((3, 3), await FinishAsync(months: isOfLaterLine ? 2 : 3));
+    }
+
+    [Fact]
+    public async Task A_timeline_that_is_too_long_to_read_loses_no_rate()
+    {
+        EntityCall line = await OpenAsync(rates: 500);
+        await RunAsync(_shard, HourMs);
+        await PayEarlyAsync(400);
+
+        PutBack(line);
+
+        Assert.Equal((400, 400), await FinishAsync(months: 400));
+    }
+
+    [Fact]
+    public async Task A_loan_that_moves_to_another_cluster_pays_all_its_rates_there()
+    {
+        EntityCall line = await OpenAsync(rates: 3);
+        _shard = new TestShard(EntityRequests.UndoneStepsVersion, incarnation: 8) { Now = _shard.Now + (2 * HourMs) };
+
+        PutBack(line);
+
+        Assert.Equal((0, 3), await FinishAsync());
+    }
+
+    [Fact]
+    public async Task A_shard_of_an_earlier_version_stores_no_steps()
+    {
+        _shard = new TestShard(EntityRequests.FirstRunsVersion);
+        EntityCall line = await OpenAsync(rates: 3);
+        await PayEarlyAsync(2);
+
+        PutBack(line);
+
+        Assert.Empty(PutBacksFeature.Find(_shard.Machine.Tables, Key.Span)!.UndoneSteps);
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(9, 1)]
+    public async Task A_call_that_only_its_round_names_is_logged_once(int early, int lines)
+    {
+        await OpenAsync(rates: 12);
+        await RunAsync(_shard, HourMs);
+
+        await PayEarlyAsync(early);
+
+        Assert.Equal(lines, Log.Count);
+        Assert.All(Log, line => Assert.Contains("calls 'mail' (Rate) in a loop", line, StringComparison.Ordinal));
+    }
+
+    /// <summary>Returns its line from before the first rate's wait.</summary>
+    private async Task<EntityCall> OpenAsync(int rates)
+    {
+        Send(_shard, new Open(rates));
+        await RunAsync(_shard, 0);
+        return Export();
+    }
+
+    private async Task PayEarlyAsync(int rates)
+    {
+        Send(_shard, [.. Enumerable.Repeat(new PayEarly(), rates)]);
+        await RunAsync(_shard, 0, HourMs, HourMs);
+    }
+
+    private EntityCall Export() => new()
+    {
+        Key = Key,
+        Message = new Message { Json = _shard.Machine.Tables.RowOf(Key.Span).State },
+        Repair = new Repair { PutBack = _shard.Export("loan/a") },
+    };
+
+    private void PutBack(EntityCall line)
+    {
+        EntityRow row = _shard.Machine.Tables.RowOf(Key.Span);
+        var now = DateTimeOffset.FromUnixTimeMilliseconds((long)_shard.Now);
+        var repair = new StateRepair(Build, line.Clone(), marks: default, _shard.State.MachineVersion, now);
+        (Outcome put, StoredState after) = repair.ApplyTo(new StoredState(row.State), row.Version);
+        EntityRequest request = _shard.RequestOf("loan/a", put);
+        put.State = after.Bytes;
+        Assert.Equal(Verdict.Done, _shard.Apply(request));
+    }
+
+    /// <summary>Drops the rates that are held. Returns their number, and how many the wallet has got in all.</summary>
+    private async Task<(long Held, long Paid)> FinishAsync(int months = 6)
+    {
+        long held = 0;
+        for (int month = 0; month < months; month++)
+        {
+            await RunAsync(_shard, 0, MonthMs);
+            held += _shard.ChangeDead(DeadLetterAction.Drop).Changed;
+        }
+
+        return (held, ((WalletState)Build.Require("wallet").Read("a", _shard.Machine.Tables.RowOf("wallet/a"u8).State)).Rates);
+    }
+
+    internal sealed record Open(int Rates);
+
+    internal sealed record PayEarly;
+
+    internal sealed record Rate;
+
+    internal sealed class WalletState
+    {
+        public int Rates { get; set; }
+    }
+
+    internal sealed class Wallet : Entity<WalletState>
+    {
+        public void Handle(Rate _) => State.Rates++;
+    }
+
+    internal sealed class MonthlyState : ProcessState
+    {
+        public int Left { get; set; }
+
+        public int Asked { get; set; }
+    }
+
+    internal sealed class MonthlyLoan : Process<MonthlyState>
+    {
+        public void Handle(Open open)
+        {
+            State.Left = open.Rates;
+            MoveTo(CoolOff);
+        }
+
+        public void Handle(PayEarly _) => State.Asked++;
+
+        private bool IsAsked() => State.Asked > 0;
+
+        private Step CoolOff() => After(TimeSpan.FromHours(1), then: AwaitRate);
+
+        private Step AwaitRate() => When(IsAsked, then: Pay).Or(After(TimeSpan.FromDays(30), then: Pay));
+
+        private Step Pay()
+        {
+            Send<Wallet>("a", new Rate());
+            Call("mail", new Rate());
+            Call("cards", new Loans.PayInvoice($"{State.Left}"));
+            State.Asked = Math.Max(0, State.Asked - 1);
+            if (--State.Left > 0)
+            {
+                return GoTo(AwaitRate);
+            }
+
+            Delete();
+            return End();
+        }
+    }
+}
