@@ -84,6 +84,7 @@ public sealed class LoggedAttemptTests
 
         Attempt next = Assert.Single(After(1000));
         Save(lost, 3, "stale");
+        Report(lost, AttemptResult.Dead("refused"));
         Report(lost, Reply());
 
         Assert.Equal((2u, "kept"), (HeadOf(next).Running.Number, HeadOf(next).Checkpoint.ToStringUtf8()));
