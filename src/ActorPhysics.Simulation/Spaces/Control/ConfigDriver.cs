@@ -54,6 +54,8 @@ internal sealed class ConfigDriver : ISpaceDriver
     /// <summary>Whether a handoff is under way in which keys are frozen, or soon will be.</summary>
     public bool HasFrozenKeys => State.Handoffs.Values.Any(handoff => handoff.Stage is HandoffStage.Freezing or HandoffStage.Carrying);
 
+    public IEnumerable<GroupId> GroupsInHandoffs => State.Handoffs.Values.SelectMany(handoff => new[] { handoff.Giver, handoff.Taker });
+
     public bool IsIdle => _operator.IsIdle && Unfinished() is null;
 
     public ShardMap? Map => State.Spaces.GetValueOrDefault(_run.SpaceSettings.Name)?.Map;

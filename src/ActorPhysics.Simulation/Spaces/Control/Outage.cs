@@ -72,7 +72,9 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
     {
         run.Clients.Misdirects = false;
         driver.Plan(Changes, run.Events.Now);
-        for (WorldTime due = run.Events.Now + After; run.Events.Now < due && !(Choice % 2 == 0 && driver.HasFrozenKeys);)
+        bool awaitsHandoff = Choice % 2 == 0 && Changes.Any(change => change.Wish is ControlWish.Split or ControlWish.Merge);
+        WorldTime due = run.Events.Now + After + (awaitsHandoff ? run.Plan.World.Options.ElectionTimeoutMaximum * 2 : TimeSpan.Zero);
+        while (run.Events.Now < due && !(Choice % 2 == 0 && driver.HasFrozenKeys))
         {
             if (!advance(Step / 10))
             {
@@ -82,7 +84,7 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
 
         WorldTime since = run.Events.Now;
         WorldTime earliestEnd = since + (run.Plan.World.Options.ElectionTimeoutMaximum * 2), latestEnd = since + (Limit * 2);
-        (string fault, Action mend) = Begin(run, latestEnd - since, out Sickness? sickness);
+        (string fault, Action mend) = Begin(run, driver, latestEnd - since, out Sickness? sickness);
         run.Trace?.Note($"== {fault}");
         while (advance(Step) && run.Events.Now < latestEnd)
         {
@@ -118,7 +120,7 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         IWorldPart? Unserved() => run.Parts.FirstOrDefault(each => !each.IsServedInOutage(since));
     }
 
-    private (string Fault, Action Mend) Begin(SpaceRun run, TimeSpan longest, out Sickness? sickness)
+    private (string Fault, Action Mend) Begin(SpaceRun run, ConfigDriver driver, TimeSpan longest, out Sickness? sickness)
     {
         SimulatedNode[] nodes = [.. run.InService, .. run.Living.Select(group => run.LeaderOf(group.Founding.Group)?.Node).OfType<SimulatedNode>()];
         SimulatedNode one = (Choice / 2 % 2 == 0 ? run.LeaderOf(SpaceRun.ConfigGroup)?.Node : null) ?? nodes[Choice / 4 % nodes.Length];
@@ -139,6 +141,8 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
             return ($"{one.Node} is silent", () => run.Faults.Restart(one, TimeSpan.Zero, ProcessVersion.Same));
         }
 
+        // A handoff needs the links to the leaders of its two groups.
+        other = driver.GroupsInHandoffs.Select(group => run.LeaderOf(group)?.Node).FirstOrDefault(others.Contains) ?? other;
         (one, other) = Choice / 128 % 2 == 0 ? (one, other) : (other, one);
         var partition = new Partition(default, 1 << one.Index, 1 << other.Index, BothWays: Kind != OutageKind.OneWayLink, longest, Noticed: Kind == OutageKind.BrokenLink);
         IReadOnlyList<(int From, int To)> cut = run.Cluster.Links.Cut(partition);

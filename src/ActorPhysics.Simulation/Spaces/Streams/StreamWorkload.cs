@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
+using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
@@ -185,6 +186,11 @@ internal sealed class StreamWorkload : IWorldPart
                 bool wasLast = isLast();
                 await round().ConfigureAwait(false);
                 isDone = wasLast;
+            }
+            catch (FeedOffsetLostException loss)
+            {
+                _run.Report(Symptom.StaleRead, InvariantNames.ReadFreshness, $"a feed lacks an offset that it has returned: {loss.Message}");
+                return;
             }
             catch (RequestException failure) when (failure is not ReplyUnreadableException)
             {
