@@ -9,7 +9,7 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
-/// <summary>A loan pays a rate each month, or when it is asked to. After a put-back, the rates that it had paid early must not go out again.</summary>
+/// <summary>A loan pays a rate each month, or when it is asked to. After a put-back, it must pay none of them again.</summary>
 public sealed class UndoneStepsTests : LoanHarness
 {
     private const ulong MonthMs = 30 * 24 * HourMs;
@@ -45,13 +45,49 @@ public sealed class UndoneStepsTests : LoanHarness
     public async Task Rates_from_before_the_backup_cause_no_hold()
     {
         await OpenAsync(rates: 6);
-        await RunAsync(_shard, HourMs, MonthMs, MonthMs);
+        await RunAsync(_shard, HourMs, MonthMs, MonthMs + 123);
         EntityCall line = Export();
         await PayEarlyAsync(2);
 
         PutBack(line);
 
         Assert.Equal((2, 6), await FinishAsync());
+    }
+
+    [Fact]
+    public async Task Rates_that_were_paid_on_time_are_held_once()
+    {
+        EntityCall line = await OpenAsync(rates: 8);
+        await RunAsync(_shard, HourMs, MonthMs, MonthMs, MonthMs, HourMs);
+
+        PutBack(line);
+
+        Assert.Equal((3, 8), await FinishAsync(months: 8));
+    }
+
+    [Fact]
+    public async Task Many_events_of_the_application_cause_no_hold()
+    {
+        EntityCall line = await OpenAsync(rates: 3);
+        await PayEarlyAsync(1);
+        Send(_shard, [.. Enumerable.Repeat(new Loans.Note(), 300)]);
+        await RunAsync(_shard, 0);
+
+        PutBack(line);
+
+        Assert.Equal((1, 3), await FinishAsync());
+    }
+
+    [Fact]
+    public async Task An_import_that_is_run_again_holds_only_one_more_rate()
+    {
+        EntityCall line = await OpenAsync(rates: 9);
+        await PayEarlyAsync(3);
+
+        PutBack(line);
+        PutBack(line);
+
+        Assert.Equal(4, (await FinishAsync(months: 9)).Held);
     }
 
     [Theory]
@@ -222,6 +258,8 @@ public sealed class UndoneStepsTests : LoanHarness
         }
 
         public void Handle(PayEarly _) => State.Asked++;
+
+        public void Handle(Loans.Note note) => this.Record(note);
 
         private bool IsAsked() => State.Asked > 0;
 

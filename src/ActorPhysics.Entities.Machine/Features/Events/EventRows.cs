@@ -34,6 +34,15 @@ internal static class EventRows
         tables.Put(HeadKeyOf(entity), head);
     }
 
+    public static void NoteDeletion(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        if (HeadOf(tables, entity) is { Count: > 0 } head)
+        {
+            head.DeletedAfter = head.Count;
+            tables.Put(HeadKeyOf(entity), head);
+        }
+    }
+
     /// <summary>Hides the entity's events, and tells their consumers by a mark. Returns the numbers of those that are to be removed.</summary>
     public static (long First, long Last) MarkErased(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity)
     {

@@ -1,3 +1,4 @@
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -24,6 +25,14 @@ internal sealed class EventsFeature : Feature
         rest.NextEvent = Math.Min(first + ErasuresFeature.RowsPerStep, rest.LastEvent + 1);
         EventRows.Remove(step, first, last: rest.NextEvent - 1);
         return rest.NextEvent <= rest.LastEvent;
+    }
+
+    public override void OnDelete(in EntityWrite write)
+    {
+        if (write.Context.MachineVersion >= EntityRequests.UndoneStepsVersion)
+        {
+            EventRows.NoteDeletion(write.Tables, write.Entity);
+        }
     }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)

@@ -32,8 +32,8 @@ internal static class FirstRuns
             return null;
         }
 
-        bool mayHaveEndedAtOnce = timer is { Name: StepsFeature.DelayTimer, Message: not null } && UndoneSteps.TryTakeVisit(write);
-        return After(ofSetter, mayHaveEndedAtOnce ? 0 : new LogTime(timer.Due).MillisecondsSince(write.Context.Time));
+        ulong delayMs = new LogTime(timer.Due).MillisecondsSince(write.Context.Time);
+        return After(ofSetter, timer is { Name: StepsFeature.DelayTimer, Message: not null } ? UndoneSteps.BeginWait(write, delayMs) : delayMs);
     }
 
     /// <summary>

@@ -6,7 +6,7 @@ namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
 /// Counts how often the history that a put-back undoes has left each step of a process. Only those visits can have ended before their delay, so a
-/// loop becomes new work again. Invariant: a count may be too high, but not too low. See docs/design/processes.md.
+/// loop becomes new work again. In doubt, it counts too many. See docs/design/processes.md.
 /// </summary>
 internal static class UndoneSteps
 {
@@ -32,52 +32,66 @@ internal static class UndoneSteps
             return;
         }
 
+        long first = EventRows.FindFirstSince(write.Tables, write.Entity, Math.Max(SinceOf(state), ClockSkew.MaxMs) - ClockSkew.MaxMs);
+        (List<Message> events, long unread) = ReadEvents(write, head, first, state);
         PutBackRow row = PutBacksFeature.Find(write.Tables, write.Entity) ?? new PutBackRow();
-        (List<Message> events, long unread) = ReadEventsAfter(write, head, state);
-        List<string> steps = [.. events.Where(IsStep).SelectMany(static each => StepJson.StepsOf(each.Json.Span))];
-        bool wasPutBackSince = events.Exists(static each => each.Name == EntityRequests.PutBackEvent);
-        long leastCount = wasPutBackSince ? 0 : stepCount + events.Count(IsStep);
-        bool wasDeleted = StepJson.CountOf(write.Row.State.Span) is not { } presentCount || presentCount < leastCount;
+        row.SkippedMs = 0;
+        if (events.Count(static each => each.Name == EntityRequests.PutBackEvent) == row.Count)
+        {
+            // These events hold all that the earlier put-backs have undone since this state.
+            row.UndoneSteps.Clear();
+        }
+
+        bool wasDeleted = write.Row.Version == 0 || head.DeletedAfter >= first;
+        if (!wasDeleted && row.Count == 0 && StepJson.CountOf(write.Row.State.Span) is { } presentCount)
+        {
+            // The other unread events are the application's own.
+            unread = Math.Clamp(presentCount - stepCount - events.Count(IsStep), 0, unread);
+        }
 
         // The process has not left its last step, unless it did so before an earlier put-back.
-        foreach (string step in steps.SkipLast(wasDeleted || unread > 0 || row.Count > 0 ? 0 : 1))
+        bool hasUnknownSteps = wasDeleted || unread > 0;
+        IEnumerable<string> steps = events.Where(IsStep).SelectMany(static each => StepJson.StepsOf(each.Json.Span));
+        foreach (string step in steps.SkipLast(hasUnknownSteps || row.Count > 0 ? 0 : 1))
         {
             Add(row, step, visits: 1);
         }
 
-        // The run that deletes a process records none of its steps.
-        Add(row, AnyStep, unread + (wasDeleted || unread > 0 ? StepsFeature.MaxStepsInRow : 0));
+        // The run that deletes a process records none of its steps, and an unread event may stand for several.
+        Add(row, AnyStep, hasUnknownSteps ? unread + StepsFeature.MaxStepsInRow : 0);
         PutBacksFeature.Save(write.Tables, write.Entity, row);
     }
 
-    /// <summary>Whether an undone history may have ended the wait that the process has just begun before its delay. It uses up that visit.</summary>
-    public static bool TryTakeVisit(in EntityWrite write)
+    /// <summary>
+    /// How much later the step after a wait that repeated work has just begun may first have run. An undone visit may have ended at once. The wait
+    /// after the last of them makes up for their delays.
+    /// </summary>
+    public static ulong BeginWait(in EntityWrite write, ulong delayMs)
     {
-        if (PutBacksFeature.Find(write.Tables, write.Entity) is not { UndoneSteps.Count: > 0 } row || !StepJson.DelayHasRival(write.Row.State.Span))
+        PutBackRow? row = PutBacksFeature.Find(write.Tables, write.Entity);
+        if (row is null or { UndoneSteps.Count: 0, SkippedMs: 0 } || !StepJson.DelayHasRival(write.Row.State.Span))
         {
-            return false;
+            return delayMs;
         }
 
-        if ((Find(row, StepJson.StepOf(write.Row.State.Span)) ?? Find(row, AnyStep)) is not { } undone)
-        {
-            return false;
-        }
-
-        if (--undone.Visits == 0)
+        // No range of first runs is longer than the time itself.
+        ulong totalMs = Math.Min(row.SkippedMs + delayMs, write.Context.Time.UnixMilliseconds);
+        UndoneStep? undone = Find(row, StepJson.StepOf(write.Row.State.Span)) ?? Find(row, AnyStep);
+        row.SkippedMs = undone is null ? 0 : totalMs;
+        if (undone is not null && --undone.Visits == 0)
         {
             row.UndoneSteps.Remove(undone);
         }
 
         PutBacksFeature.Save(write.Tables, write.Entity, row);
-        return true;
+        return totalMs - row.SkippedMs;
     }
 
-    /// <summary>The first events since the state's step began, and how many more there may be. Erased ones count as unread.</summary>
-    private static (List<Message> Events, long Unread) ReadEventsAfter(in EntityWrite write, HistoryHead head, ReadOnlySpan<byte> state)
+    /// <summary>The first events after that of the state's step, and how many more there may be. Erased ones count as unread.</summary>
+    private static (List<Message> Events, long Unread) ReadEvents(in EntityWrite write, HistoryHead head, long first, ReadOnlySpan<byte> state)
     {
-        ulong since = StepJson.TimeOf(state, "stepSince"u8);
+        ulong since = SinceOf(state);
         string? ownStep = StepJson.StepOf(state);
-        long first = EventRows.FindFirstSince(write.Tables, write.Entity, since - Math.Min(since, ClockSkew.MaxMs));
         long erased = first == head.ErasedThrough + 1 ? head.ErasedThrough : 0;
         long next = first;
         List<Message> events = [];
@@ -97,6 +111,8 @@ internal static class UndoneSteps
 
         return (events, erased + head.Count + 1 - next);
     }
+
+    private static ulong SinceOf(ReadOnlySpan<byte> state) => StepJson.TimeOf(state, "stepSince"u8);
 
     private static bool IsStep(Message happened) => happened.Name == StepsFeature.EnteredEvent;
 

@@ -6,6 +6,9 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Reads a process's state and its step events without their types. A member that is missing or malformed counts as empty.</summary>
 internal static class StepJson
 {
+    // A looser format would take a missing date from the clock.
+    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz";
+
     /// <param name="json">A state or an event.</param>
     public static string StepOf(ReadOnlySpan<byte> json) => TextOf(json, "step"u8);
 
@@ -22,7 +25,7 @@ internal static class StepJson
 
     /// <summary>In Unix milliseconds.</summary>
     public static ulong TimeOf(ReadOnlySpan<byte> state, ReadOnlySpan<byte> member) =>
-        DateTimeOffset.TryParse(TextOf(state, member), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+        DateTimeOffset.TryParseExact(TextOf(state, member), TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time)
             ? (ulong)Math.Max(0, time.ToUnixTimeMilliseconds())
             : 0;
 
