@@ -105,7 +105,7 @@ internal sealed class StepCauses
         }
         else if (step.Next is null && _cause is not null)
         {
-            OnMet(WaitAfter(_cause), next.Name, step.Waits.OfType<DelayWait>().MinBy(static wait => wait.Delay)?.Then.Name);
+            OnMet(WaitAfter(_cause), next.Name, step.Delay?.Then.Name);
         }
     }
 

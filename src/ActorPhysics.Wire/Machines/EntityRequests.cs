@@ -170,6 +170,11 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
+            if (outcome.RivalWaits is not null)
+            {
+                return UndoneStepsVersion;
+            }
+
             int needed = outcome is { Settles: not null } or { KeepsReceipt: true } or { ReleasesAnswers: not null } ? LongCallsVersion
                 : RepeatedWork.HasDoubt(outcome) ? LongCallsVersion
                 : NeedsKeptStateVersion(outcome) ? KeptStateVersion

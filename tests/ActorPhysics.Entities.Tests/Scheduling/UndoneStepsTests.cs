@@ -1,11 +1,11 @@
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
+using static ActorPhysics.Entities.Tests.Scheduling.MonthlyLoans;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
@@ -18,11 +18,7 @@ public sealed class UndoneStepsTests : LoanHarness
 
     private TestShard _shard = new(EntityRequests.UndoneStepsVersion);
 
-    public UndoneStepsTests()
-    {
-        Build = BuildOf(typeof(MonthlyLoan));
-        Build.Add(typeof(Wallet), "wallet");
-    }
+    public UndoneStepsTests() => Deploy(typeof(MonthlyLoan));
 
     [Theory]
     [InlineData(0, false)]
@@ -145,6 +141,47 @@ public sealed class UndoneStepsTests : LoanHarness
     }
 
     [Fact]
+    public async Task Rates_that_share_an_unread_event_are_all_held()
+    {
+        EntityCall line = await OpenAsync(rates: 300);
+        Send(_shard, [.. Enumerable.Repeat(new Loans.Note(), 300)]);
+        await RunAsync(_shard, HourMs);
+        Send(_shard, [.. Enumerable.Repeat(new PayEarly(Rates: 40), 5)]);
+        await RunAsync(_shard, 0, HourMs);
+
+        PutBack(line);
+
+        Assert.Equal((200, 200), await FinishAsync(months: 200));
+    }
+
+    [Theory]
+    [InlineData(3, 0)]
+    [InlineData(2, 1)]
+    public async Task Rates_of_a_step_that_was_renamed_since_are_held(int underFormerName, int underNewName)
+    {
+        EntityCall line = await OpenAsync(rates: 9);
+        await PayEarlyAsync(underFormerName);
+        Deploy(typeof(RenamedLoan));
+        await PayEarlyAsync(underNewName);
+
+        PutBack(line);
+
+        Assert.Equal((3, 6), await FinishAsync());
+    }
+
+    [Fact]
+    public async Task Undone_steps_of_another_kind_cause_no_hold()
+    {
+        EntityCall line = await OpenAsync(rates: 3);
+        Send(_shard, new Suspend(), new Suspend(), new Suspend());
+        await RunAsync(_shard, 0, HourMs);
+
+        PutBack(line);
+
+        Assert.Equal((0, 3), await FinishAsync());
+    }
+
+    [Fact]
     public async Task A_loan_that_moves_to_another_cluster_pays_all_its_rates_there()
     {
         EntityCall line = await OpenAsync(rates: 3);
@@ -167,6 +204,10 @@ public sealed class UndoneStepsTests : LoanHarness
         Assert.Empty(PutBacksFeature.Find(_shard.Machine.Tables, Key.Span)!.UndoneSteps);
     }
 
+    [Fact]
+    public void No_rival_waits_are_applied_beside_a_replica_that_cannot_read_them() =>
+        Assert.Equal(17, EntityRequests.VersionOf(_shard.RequestOf("loan/a", new Outcome { RivalWaits = new RivalWaits() })));
+
     [Theory]
     [InlineData(1, 0)]
     [InlineData(9, 1)]
@@ -179,6 +220,12 @@ public sealed class UndoneStepsTests : LoanHarness
 
         Assert.Equal(lines, Log.Count);
         Assert.All(Log, line => Assert.Contains("calls 'mail' (Rate) in a loop", line, StringComparison.Ordinal));
+    }
+
+    private void Deploy(Type loan)
+    {
+        Build = BuildOf(loan);
+        Build.Add(typeof(Wallet), "wallet");
     }
 
     /// <summary>Returns its line from before the first rate's wait.</summary>
@@ -224,62 +271,5 @@ public sealed class UndoneStepsTests : LoanHarness
         }
 
         return (held, ((WalletState)Build.Require("wallet").Read("a", _shard.Machine.Tables.RowOf("wallet/a"u8).State)).Rates);
-    }
-
-    internal sealed record Open(int Rates);
-
-    internal sealed record PayEarly;
-
-    internal sealed record Rate;
-
-    internal sealed class WalletState
-    {
-        public int Rates { get; set; }
-    }
-
-    internal sealed class Wallet : Entity<WalletState>
-    {
-        public void Handle(Rate _) => State.Rates++;
-    }
-
-    internal sealed class MonthlyState : ProcessState
-    {
-        public int Left { get; set; }
-
-        public int Asked { get; set; }
-    }
-
-    internal sealed class MonthlyLoan : Process<MonthlyState>
-    {
-        public void Handle(Open open)
-        {
-            State.Left = open.Rates;
-            MoveTo(CoolOff);
-        }
-
-        public void Handle(PayEarly _) => State.Asked++;
-
-        public void Handle(Loans.Note note) => this.Record(note);
-
-        private bool IsAsked() => State.Asked > 0;
-
-        private Step CoolOff() => After(TimeSpan.FromHours(1), then: AwaitRate);
-
-        private Step AwaitRate() => When(IsAsked, then: Pay).Or(After(TimeSpan.FromDays(30), then: Pay));
-
-        private Step Pay()
-        {
-            Send<Wallet>("a", new Rate());
-            Call("mail", new Rate());
-            Call("cards", new Loans.PayInvoice($"{State.Left}"));
-            State.Asked = Math.Max(0, State.Asked - 1);
-            if (--State.Left > 0)
-            {
-                return GoTo(AwaitRate);
-            }
-
-            Delete();
-            return End();
-        }
     }
 }

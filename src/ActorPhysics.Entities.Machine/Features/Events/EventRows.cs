@@ -23,12 +23,17 @@ internal static class EventRows
     // It decides replicated state, so it cannot change.
     private const int MaxErasedClocks = 64;
 
-    public static void Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, IEnumerable<Message> events)
+    public static void Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Outcome outcome)
     {
         HistoryHead head = HeadOf(tables, entity);
-        foreach (Message each in events)
+        foreach (Message each in outcome.Events)
         {
             Append(tables, context, entity, head, new EventRow { Event = each });
+        }
+
+        if (outcome.RivalWaits is { } waits)
+        {
+            head.RivalWaits = UndoneSteps.Join(head.RivalWaits, waits);
         }
 
         tables.Put(HeadKeyOf(entity), head);

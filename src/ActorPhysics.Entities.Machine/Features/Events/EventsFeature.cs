@@ -39,7 +39,7 @@ internal sealed class EventsFeature : Feature
     {
         if (outcome.Events.Count > 0)
         {
-            EventRows.Add(write.Tables, write.Context, write.Entity, outcome.Events);
+            EventRows.Add(write.Tables, write.Context, write.Entity, outcome);
         }
     }
 }

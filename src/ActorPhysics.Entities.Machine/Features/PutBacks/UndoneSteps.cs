@@ -16,6 +16,9 @@ internal static class UndoneSteps
     private const int MaxReadEvents = 256;
     private const int MaxReadBytes = 1 << 20;
 
+    public static RivalWaits Join(RivalWaits? earlier, RivalWaits later) =>
+        earlier is null ? later : new RivalWaits { Steps = { earlier.Steps.Union(later.Steps) }, Passed = earlier.Passed + later.Passed };
+
     /// <summary>Call while the entity still has its former state.</summary>
     /// <param name="state">The one that is put back.</param>
     public static void Note(in EntityWrite write, ReadOnlySpan<byte> state)
@@ -42,6 +45,11 @@ internal static class UndoneSteps
             row.UndoneSteps.Clear();
         }
 
+        foreach (UndoneStep each in row.UndoneSteps)
+        {
+            each.Visits = Math.Max(0, each.Visits);
+        }
+
         bool wasDeleted = write.Row.Version == 0 || head.DeletedAfter >= first;
         if (!wasDeleted && row.Count == 0 && StepJson.CountOf(write.Row.State.Span) is { } presentCount)
         {
@@ -59,6 +67,7 @@ internal static class UndoneSteps
 
         // The run that deletes a process records none of its steps, and an unread event may stand for several.
         Add(row, AnyStep, hasUnknownSteps ? unread + StepsFeature.MaxStepsInRow : 0);
+        Add(row, AnyStep, unread > 0 ? head.RivalWaits?.Passed ?? 0 : 0);
         PutBacksFeature.Save(write.Tables, write.Entity, row);
     }
 
@@ -76,15 +85,32 @@ internal static class UndoneSteps
 
         // No range of first runs is longer than the time itself.
         ulong totalMs = Math.Min(row.SkippedMs + delayMs, write.Context.Time.UnixMilliseconds);
-        UndoneStep? undone = Find(row, StepJson.StepOf(write.Row.State.Span)) ?? Find(row, AnyStep);
-        row.SkippedMs = undone is null ? 0 : totalMs;
-        if (undone is not null && --undone.Visits == 0)
-        {
-            row.UndoneSteps.Remove(undone);
-        }
-
+        row.SkippedMs = TryRepeatVisit(write, row) ? totalMs : 0;
         PutBacksFeature.Save(write.Tables, write.Entity, row);
         return totalMs - row.SkippedMs;
+    }
+
+    /// <summary>
+    /// Counts one undone visit of the present step as repeated. Any other step with such a wait may be its former name, so those visits count for
+    /// both.
+    /// </summary>
+    private static bool TryRepeatVisit(in EntityWrite write, PutBackRow row)
+    {
+        string step = StepJson.StepOf(write.Row.State.Span);
+        if (VisitsOf(row, step) <= 0 && VisitsOf(row, AnyStep) > 0)
+        {
+            Add(row, AnyStep, visits: -1);
+            return true;
+        }
+
+        IEnumerable<string> others = EventRows.HeadOf(write.Tables, write.Entity).RivalWaits?.Steps.Where(other => other != step) ?? [];
+        if (VisitsOf(row, step) + others.Sum(other => Math.Max(0, VisitsOf(row, other))) <= 0)
+        {
+            return false;
+        }
+
+        Add(row, step, visits: -1);
+        return true;
     }
 
     /// <summary>The first events after that of the state's step, and how many more there may be. Erased ones count as unread.</summary>
@@ -118,13 +144,15 @@ internal static class UndoneSteps
 
     private static UndoneStep? Find(PutBackRow row, string step) => row.UndoneSteps.FirstOrDefault(each => each.Step == step);
 
+    private static long VisitsOf(PutBackRow row, string step) => Find(row, step)?.Visits ?? 0;
+
     private static void Add(PutBackRow row, string step, long visits)
     {
         if (Find(row, step) is { } known)
         {
             known.Visits += visits;
         }
-        else if (visits > 0)
+        else if (visits != 0)
         {
             row.UndoneSteps.Add(new UndoneStep { Step = step, Visits = visits });
         }
