@@ -68,7 +68,8 @@ internal static class SystemChecks
         if (system.Settings.HasCluster && Cluster.Get(system).Settings.DowningProviderType != typeof(NoDowning))
         {
             system.Log.Warning(
-                "This node hosts a replica of causal space '{0}', but Akka.Cluster's split-brain resolver shuts down a node that stays cut off. To keep serving, set "
+                "This node hosts a replica of causal space '{0}', but Akka.Cluster's split-brain resolver shuts down a node that stays cut off, "
+                    + "at the latest when the partition heals. To keep serving, set "
                     + "akka.cluster.downing-provider-class = \"Akka.Cluster.NoDowning, Akka.Cluster\" on all members; singletons and shards then no longer fail over "
                     + "by themselves (docs/engine/causal-spaces.md)",
                 space);
