@@ -154,9 +154,7 @@ internal static class EntityCommands
     {
         Outcome outcome = write.Commit.Outcomes[place];
         bool queuesWork = outcome.Timers.Count + outcome.Sends.Count > 0 || outcome.ReleasesAnswers is not null;
-        OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && queuesWork
-            ? IdsOf(write.Tables, write.Context, write.Entity, outcome)
-            : null;
+        OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && queuesWork ? IdsOf(write, outcome) : null;
         if (outcome.Erases)
         {
             ErasuresFeature.Begin(write, outcome);
@@ -167,9 +165,9 @@ internal static class EntityCommands
             Conclude(write, origin, reply, outcome.NextDue, outcome.KeepsReceipt);
         }
 
-        if (outcome.PutBack is not null)
+        if (outcome.PutBack is { AsOf: not 0 and var asOf })
         {
-            UndoneSteps.Note(write, outcome.State.Span);
+            StepRequestsFeature.Undo(write, asOf);
         }
 
         if (outcome.HasState || IsSeenAsDeletion(write, place))
@@ -235,15 +233,20 @@ internal static class EntityCommands
         }
     }
 
-    private static OutcomeIds IdsOf(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Outcome outcome)
+    private static OutcomeIds IdsOf(in EntityWrite write, Outcome outcome)
     {
+        EntityTables tables = write.Tables;
+        ReadOnlySpan<byte> entity = write.Entity;
         (ByteString? cause, ulong headStart, TimeRange? firstRun) = outcome.Origin switch
         {
             { TimerToken: not 0 } origin when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
-                (EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, context), timer.FirstRun),
+                (EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, write.Context), timer.FirstRun),
             { Caller: 0 } origin => (EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs, origin.FirstRun),
             _ => default,
         };
-        return new OutcomeIds(context, cause, headStart, FirstRuns.OfOutcome(tables, entity, outcome, firstRun));
+        return new OutcomeIds(write.Context, cause, headStart, FirstRuns.OfOutcome(tables, entity, outcome, firstRun))
+        {
+            StepRequests = StepRequestLog.Of(write, outcome, isOfClient: cause is null),
+        };
     }
 }

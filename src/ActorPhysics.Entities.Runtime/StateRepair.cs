@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
@@ -57,6 +58,12 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             if (machineVersion < EntityRequests.KeptStateVersion)
             {
                 RepeatedWork.RemoveFrom(outcome);
+            }
+
+            if (outcome.PutBack is not null && machineVersion >= EntityRequests.StepRequestsVersion)
+            {
+                ulong asOf = Repair.AsOf > 0 ? Repair.AsOf : StepJson.TimeOf(after.Span, "stepSince"u8);
+                outcome.PutBack = new PutBack(outcome.PutBack) { AsOf = Math.Max(1, asOf) };
             }
         }
 

@@ -47,6 +47,8 @@ public sealed partial class FeatureTests
         Commit(Person, new Outcome { State = Bytes("{}"), PutBack = new PutBack() });
         GiveDeadLetter(Neighbour);
         GiveDeadLetter(Person);
+        GiveRequestOfStep(Neighbour);
+        GiveRequestOfStep(Person);
         GiveAnswerOfStep(Neighbour);
         GiveAnswerOfStep(Person);
         Fill(Neighbour);
@@ -231,6 +233,14 @@ public sealed partial class FeatureTests
         AttemptResult refused = AttemptResult.Dead("Refused.");
         refused.Settlement.ProgressRun = 1;
         _shard.End(Assert.Single(_shard.Plan()), refused);
+        _shard.Plan();
+    }
+
+    private void GiveRequestOfStep(string entity)
+    {
+        var call = new Send { Destination = "fees", Message = new Message { Name = "Fee" }, Subject = "secret-subject!" };
+        Commit(entity, new Outcome { Events = { new Message { Name = StepsFeature.EnteredEvent } }, Sends = { call } });
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Done());
         _shard.Plan();
     }
 

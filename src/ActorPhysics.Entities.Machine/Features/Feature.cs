@@ -53,6 +53,7 @@ internal abstract class Feature
         new UntracedFeature(),
         new GatesFeature(),
         new CallEndsFeature(),
+        new StepRequestsFeature(),
     ];
 
     public abstract Table[] Tables { get; }

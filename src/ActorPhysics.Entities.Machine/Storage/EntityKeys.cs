@@ -46,6 +46,7 @@ internal enum EntityTable : byte
     StepAnswers = (byte)'~',
     Gates = 0x90,
     CallEnds = 0x91,
+    StepRequests = 0x92,
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

@@ -27,13 +27,6 @@ public sealed class Step
     /// <summary>Null for the default.</summary>
     internal TimeSpan? Patience { get; private init; }
 
-    /// <summary>The shortest of its delays, which alone counts; null if it has none.</summary>
-    internal DelayWait? Delay => Waits.OfType<DelayWait>().MinBy(static wait => wait.Delay);
-
-    /// <summary>Whether a condition or an answer leads to the same step as its delay.</summary>
-    internal bool DelayHasRival =>
-        Waits.Length > 1 && Delay is { } delay && Array.Exists(Waits, wait => wait is not DelayWait && wait.Then.Name == delay.Then.Name);
-
     /// <summary>Waits for the first of both. Of several conditions that hold, the one that is written first counts.</summary>
     public Step Or(Step other)
     {

@@ -105,7 +105,7 @@ internal sealed class StepCauses
         }
         else if (step.Next is null && _cause is not null)
         {
-            OnMet(WaitAfter(_cause), next.Name, step.Delay?.Then.Name);
+            OnMet(WaitAfter(_cause), next.Name, step.Waits.OfType<DelayWait>().MinBy(static wait => wait.Delay)?.Then.Name);
         }
     }
 
@@ -126,9 +126,8 @@ internal sealed class StepCauses
         }
     }
 
-    /// <summary>The cause of the running step, for work that later commits do. A unit test has no source of random ones.</summary>
-    public ByteString OfStep() => _cause
-        ?? (_context.Entities is null ? EffectIds.OfClock(1, $"{_context.Id}\0{State.StepCount}") : StoredCause.Create(_context));
+    /// <summary>The cause of the running step, for work that later commits do.</summary>
+    public ByteString OfStep() => _cause ?? CreateCause();
 
     /// <summary>A request that is made again has its first tag, so the answer to either time ends the wait. Null for new work of a client.</summary>
     public ulong? TagOf(Send request, int place) =>
@@ -155,11 +154,15 @@ internal sealed class StepCauses
         WaitCause? wait = (HasMoved ? _causeOfLastStep : _cause) switch
         {
             _ when !HasMoved && !_hasEnded => _stored,
-            null => new WaitCause(StoredCause.Create(_context), HasEnded: !HasMoved, IsLegacy: false),
+            null => new WaitCause(CreateCause(), HasEnded: !HasMoved, IsLegacy: false),
             var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, _context.Source.RepeatsLegacy, IsRepeated),
         };
         wait?.StoreIn(State, _entity);
     }
+
+    /// <summary>A unit test has no source of random ones.</summary>
+    private ByteString CreateCause() =>
+        _context.Entities is null ? EffectIds.OfClock(1, $"{_context.Id}\0{State.StepCount}") : StoredCause.Create(_context);
 
     /// <summary>A wait has the id of its delay's firing, from which release 0.5.0 derives the next step too.</summary>
     private ByteString WaitAfter(ByteString cause) =>

@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -301,14 +300,12 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             while ((result.Next ?? result.Waits.OfType<ConditionWait>().FirstOrDefault(wait => Holds(wait.Condition))?.Then) is { } next)
             {
                 Causes.OnPassed(result, next);
-                NoteRivalWait(step, result, isPassed: true);
                 via.Add(step.Name);
                 step = via.Count < MaxStepsInRow ? next : throw new InvalidOperationException(
                     $"The process has run {MaxStepsInRow} steps without waiting. The last were {string.Join(", ", via[^4..])}.");
                 result = Invoke(step, answer: null);
             }
 
-            NoteRivalWait(step, result, isPassed: false);
             Enter(new StepEntered(step.Name, [.. via]), result);
             Causes.OnEntered();
         }
@@ -328,16 +325,6 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         finally
         {
             _isInStep = false;
-        }
-    }
-
-    /// <summary>A put-back needs this to count the waits that it undoes.</summary>
-    private void NoteRivalWait(StepMethod step, Step result, bool isPassed)
-    {
-        if (result.DelayHasRival && context.Source.MachineVersion >= EntityRequests.UndoneStepsVersion)
-        {
-            var wait = new RivalWaits { Steps = { step.Name }, Passed = isPassed ? 1 : 0 };
-            context.Outcome.RivalWaits = UndoneSteps.Join(context.Outcome.RivalWaits, wait);
         }
     }
 
@@ -368,7 +355,7 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
             return;
         }
 
-        DelayWait? delay = step.Delay;
+        DelayWait? delay = step.Waits.OfType<DelayWait>().MinBy(static wait => wait.Delay);
         if (delay is not null)
         {
             context.SetTimer(DelayTimer, delay.Delay, new StepDue(EndsDelay: true), period: null);

@@ -16,7 +16,7 @@ internal sealed record StepSignal(
     // To a child. The start is a question, whose one part is the request.
     public const string Start = StepItems.StartMessage;
     public const string Cancel = "$step-cancel";
-    public const string Probe = "$step-probe";
+    public const string Probe = StepItems.ProbeMessage;
 
     // To a parent.
     public const string Started = $"Answer<{Start}>";

@@ -75,8 +75,8 @@ internal static class EntityRequests
     /// <summary>From this version on, work that a put-back repeats knows when it may first have run.</summary>
     public const int FirstRunsVersion = 16;
 
-    /// <summary>From this version on, a put-back counts the steps of a process that it undoes.</summary>
-    public const int UndoneStepsVersion = 17;
+    /// <summary>From this version on, a shard records the requests of steps, and holds those that a put-back would double.</summary>
+    public const int StepRequestsVersion = 17;
 
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
@@ -170,9 +170,9 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            if (outcome.RivalWaits is not null)
+            if (outcome.PutBack is { AsOf: not 0 })
             {
-                return UndoneStepsVersion;
+                return StepRequestsVersion;
             }
 
             int needed = outcome is { Settles: not null } or { KeepsReceipt: true } or { ReleasesAnswers: not null } ? LongCallsVersion
@@ -322,7 +322,7 @@ internal static class EntityRequests
         && lane.IndexOf((byte)0) is > 0 and var end && IsKey(lane[..end]);
 
     private static bool IsValid(PutBack back) =>
-        back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack);
+        back.AsOf <= MaxTime && back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack);
 
     private static bool IsValid(PutBackPage page) =>
         page is { Token: not 0, Number: > 0 } && (page.Items is null || IsValid(page.Items))

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Runtime;
@@ -61,6 +62,27 @@ public sealed class FanOutRepairTests
 
         Assert.Equal("Done: A", _shop.Summary);
         Assert.Empty(_shop.DeadLetters);
+    }
+
+    [Theory]
+    [InlineData(DeadLetterAction.Drop, 2, "Done: doubt, doubt, C")]
+    [InlineData(DeadLetterAction.ForceRequeue, 4, "Done: A, B, C")]
+    public async Task Children_that_an_undone_step_has_started_under_other_ids_are_held(DeadLetterAction action, int calls, string summary)
+    {
+        await _shop.PublishAsync(new Publish("later children", Days: 30), "a", "b", "c");
+        Action putBack = _shop.Export(withTimers: true);
+        _shop.Shard.Wait(1000);
+        await _shop.PublishAsync(new Publish("children", Days: 30), "a", "b");
+        await _shop.AnswerAllAsync();
+
+        putBack();
+        _shop.Shard.Wait(3_600_000);
+        await _shop.AnswerAllAsync();
+
+        Assert.Equal(["a", "b", "c"], _shop.Calls.Select(Printery.TextOf));
+        Assert.Equal(2, _shop.Shard.ChangeDead(action).Changed);
+        await _shop.AnswerAllAsync();
+        Assert.Equal((calls + 1, summary), (_shop.Calls.Count, _shop.Summary));
     }
 
     [Theory]

@@ -26,7 +26,7 @@ internal sealed class Printery
 
     public Printery(TestShard? shard = null)
     {
-        Shard = shard ?? new TestShard(EntityRequests.LongCallsVersion);
+        Shard = shard ?? new TestShard(EntityMachine.Definition.Version);
         Shard.Policy = new OutboxPolicy { MostInFlight = 64 };
         Shard.Paused = PausedQueues.None.With("mail", isPaused: true);
         Deploy(typeof(Book));
@@ -72,7 +72,7 @@ internal sealed class Printery
     public Action Export(bool withTimers = false)
     {
         EntityRow row = Tables.RowOf(BookKey.Span);
-        var back = new PutBack { Token = 1, ReplacesCollections = true, ReplacesTimers = true };
+        var back = new PutBack { Token = 1, ReplacesCollections = true, ReplacesTimers = true, AsOf = Shard.Now + 1 };
         back.Timers.Add(withTimers ? Shard.Export("book/a").Timers : []);
         back.Collections.Add(row.Collections.Select(each =>
             new CollectionEdits { Name = each.Name, IsList = each.IsList, Items = { ItemRows.ReadAll(Tables, BookKey, each) } }));

@@ -17,7 +17,7 @@ public sealed class FirstRunTests
     private const ulong HourMs = 3_600_000;
     private const ulong WeekMs = 7 * 24 * HourMs;
 
-    private TestShard _shard = new(EntityRequests.UndoneStepsVersion);
+    private TestShard _shard = new(EntityRequests.StepRequestsVersion);
 
     public enum Detour
     {
@@ -110,7 +110,7 @@ public sealed class FirstRunTests
     [InlineData(StepRunner.DelayTimer)]
     public async Task A_wait_that_is_put_back_may_have_ended_at_its_start(string timer)
     {
-        PutBack line = (await PutOfferAfterAWeekAsync(EntityRequests.UndoneStepsVersion)).PutBack;
+        PutBack line = (await PutOfferAfterAWeekAsync(EntityRequests.StepRequestsVersion)).PutBack;
         _shard.Commit(Loan, new Outcome { PutBack = new PutBack { Timers = { line.Timers.Single(each => each.Name == timer) } } });
         _shard.Wait(2 * WeekMs);
 
@@ -223,7 +223,7 @@ public sealed class FirstRunTests
     private void PutBackAfter(ulong pauseMs)
     {
         PutBack line = _shard.Export(Loan);
-        _shard = new TestShard(EntityRequests.UndoneStepsVersion) { Now = _shard.Now + pauseMs };
+        _shard = new TestShard(EntityRequests.StepRequestsVersion) { Now = _shard.Now + pauseMs };
         _shard.Commit(Loan, new Outcome { PutBack = line });
         _shard.Wait(0);
     }

@@ -3,9 +3,19 @@ using ActorPhysics.Entities.Processes;
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
 /// <summary>Two builds of a loan that pays a rate each month, or when it is asked to.</summary>
-internal static class MonthlyLoans
+public static class MonthlyLoans
 {
+    /// <summary>What a faulty build does after each rate.</summary>
+    public enum Flaw
+    {
+        None,
+        Hurries,
+        TakesDetour,
+    }
+
     internal sealed record Open(int Rates);
+
+    internal sealed record Break(Flaw Flaw);
 
     internal sealed record PayEarly(int Rates = 1);
 
@@ -28,6 +38,8 @@ internal static class MonthlyLoans
         public int Left { get; set; }
 
         public int Asked { get; set; }
+
+        public Flaw Flaw { get; set; }
     }
 
     internal sealed class MonthlyLoan : Process<MonthlyState>
@@ -39,6 +51,8 @@ internal static class MonthlyLoans
         }
 
         public void Handle(PayEarly early) => State.Asked += early.Rates;
+
+        public void Handle(Break broken) => State.Flaw = broken.Flaw;
 
         public void Handle(Suspend _) => MoveTo(Suspended);
 
@@ -60,7 +74,12 @@ internal static class MonthlyLoans
             State.Asked = Math.Max(0, State.Asked - 1);
             if (--State.Left > 0)
             {
-                return GoTo(AwaitRate);
+                return State.Flaw switch
+                {
+                    Flaw.Hurries => After(TimeSpan.FromHours(1), then: Pay),
+                    Flaw.TakesDetour => After(TimeSpan.FromSeconds(1), then: AwaitRate),
+                    _ => GoTo(AwaitRate),
+                };
             }
 
             Delete();

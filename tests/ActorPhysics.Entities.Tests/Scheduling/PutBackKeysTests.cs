@@ -16,7 +16,7 @@ public sealed class PutBackKeysTests
     private const ulong HourMs = 3_600_000;
     private const ulong WeekMs = 7 * 24 * HourMs;
     private const int Released = EntityRequests.ProcessVersion;
-    private const int Current = EntityRequests.UndoneStepsVersion;
+    private const int Current = EntityRequests.StepRequestsVersion;
 
     private static readonly ulong Doubt = HeadStart.InDoubt(KeyDoubt.Order, 3 * HourMs);
 

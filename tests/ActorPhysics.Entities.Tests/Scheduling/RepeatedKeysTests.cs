@@ -58,7 +58,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [InlineData(true)]
     public async Task A_step_that_a_client_has_brought_about_has_its_key_again_unless_a_client_does_so_anew(bool signsAgain)
     {
-        var source = new TestShard(EntityRequests.UndoneStepsVersion);
+        var source = new TestShard(EntityRequests.StepRequestsVersion);
         Send(source, new Open(HasDelay: true), new Confirm());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);
@@ -77,7 +77,7 @@ public sealed class RepeatedKeysTests : LoanHarness
 
     [Theory]
     [InlineData(EntityRequests.ProcessVersion)]
-    [InlineData(EntityRequests.UndoneStepsVersion)]
+    [InlineData(EntityRequests.StepRequestsVersion)]
     public async Task An_edit_that_meets_a_condition_is_new_work_also_beside_the_earlier_release(int version)
     {
         var shard = new TestShard(version);
@@ -101,7 +101,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task A_clients_call_is_new_work_in_every_later_wait_of_a_restored_loop()
     {
-        var source = new TestShard(EntityRequests.UndoneStepsVersion);
+        var source = new TestShard(EntityRequests.StepRequestsVersion);
         Send(source, new Collect());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);
@@ -308,7 +308,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [InlineData(false, 0)]
     public async Task A_delay_that_ends_after_a_restore_repeats_a_step_that_its_rival_may_have_run(bool isInBackup, int held)
     {
-        var source = new TestShard(EntityRequests.UndoneStepsVersion);
+        var source = new TestShard(EntityRequests.StepRequestsVersion);
         Send(source, isInBackup ? new OfferRates() : new Note());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);

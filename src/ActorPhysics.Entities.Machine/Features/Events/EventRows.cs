@@ -23,29 +23,19 @@ internal static class EventRows
     // It decides replicated state, so it cannot change.
     private const int MaxErasedClocks = 64;
 
-    public static void Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Outcome outcome)
+    public static void Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, IEnumerable<Message> events)
     {
         HistoryHead head = HeadOf(tables, entity);
-        foreach (Message each in outcome.Events)
+        foreach (Message each in events)
         {
             Append(tables, context, entity, head, new EventRow { Event = each });
-        }
-
-        if (outcome.RivalWaits is { } waits)
-        {
-            head.RivalWaits = UndoneSteps.Join(head.RivalWaits, waits);
+            if (head.FirstRecordedStep == 0 && each.Name == StepsFeature.EnteredEvent && context.MachineVersion >= EntityRequests.StepRequestsVersion)
+            {
+                head.FirstRecordedStep = head.Count;
+            }
         }
 
         tables.Put(HeadKeyOf(entity), head);
-    }
-
-    public static void NoteDeletion(EntityTables tables, ReadOnlySpan<byte> entity)
-    {
-        if (HeadOf(tables, entity) is { Count: > 0 } head)
-        {
-            head.DeletedAfter = head.Count;
-            tables.Put(HeadKeyOf(entity), head);
-        }
     }
 
     /// <summary>Hides the entity's events, and tells their consumers by a mark. Returns the numbers of those that are to be removed.</summary>

@@ -1,4 +1,3 @@
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
@@ -27,19 +26,11 @@ internal sealed class EventsFeature : Feature
         return rest.NextEvent <= rest.LastEvent;
     }
 
-    public override void OnDelete(in EntityWrite write)
-    {
-        if (write.Context.MachineVersion >= EntityRequests.UndoneStepsVersion)
-        {
-            EventRows.NoteDeletion(write.Tables, write.Entity);
-        }
-    }
-
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
         if (outcome.Events.Count > 0)
         {
-            EventRows.Add(write.Tables, write.Context, write.Entity, outcome);
+            EventRows.Add(write.Tables, write.Context, write.Entity, outcome.Events);
         }
     }
 }

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -15,6 +16,15 @@ namespace ActorPhysics.Entities.Machine;
 internal static class HeldCalls
 {
     public static bool IsLetter(DeadRow dead) => dead is { IsInDoubt: true, Item.HeldAs.IsEmpty: false };
+
+    /// <summary>Has an item of an entity that was put back held, unless the doubt is none.</summary>
+    public static void RaiseDoubt(OwedItem item, KeyDoubt doubt)
+    {
+        if (doubt != KeyDoubt.None)
+        {
+            item.HeadStartMs = HeadStart.Combine(item.HeadStartMs, HeadStart.InDoubt(doubt) | HeadStart.PutBackMark);
+        }
+    }
 
     /// <param name="call">It has its place in its lane, and is not stored yet.</param>
     public static void HoldIfInDoubt(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem call)
@@ -103,8 +113,9 @@ internal static class HeldCalls
             || (machineVersion == EntityRequests.LongCallsVersion && HeadStart.IsOfPutBack(item.HeadStartMs));
         if (OwedQueues.IsOfEntities(item.Queue))
         {
+            bool isHarmless = machineVersion >= EntityRequests.StepRequestsVersion && item.Call.Message?.Name == StepItems.ProbeMessage;
             bool isTooOld = AgeOfRepeat(item, context.Time) >= Receipts.KeyLifetimeMs;
-            return (isInDoubt || isTooOld) && LeavesPutBack(tables, machineVersion, entity, item);
+            return (isInDoubt || isTooOld) && !isHarmless && LeavesPutBack(tables, machineVersion, entity, item);
         }
 
         // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
@@ -169,6 +180,7 @@ internal static class HeldCalls
     {
         string origin = HeadStart.DoubtOf(item.HeadStartMs) switch
         {
+            _ when item.UndoneAt != 0 => $"a request of {ArchiveTime.Text(new LogTime(item.UndoneAt))} that a put-back has undone",
             KeyDoubt.Order => "one of several requests without IHasSubject",
             KeyDoubt.None when item.Queue == OwedQueues.Messages => "work that was due over a day ago",
             _ => "work from before the upgrade from 0.5.0",

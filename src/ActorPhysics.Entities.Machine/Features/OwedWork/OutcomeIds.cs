@@ -17,6 +17,11 @@ internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong 
     /// <summary>Of the cause: see <see cref="FirstRuns"/>.</summary>
     public TimeRange? FirstRun => firstRun;
 
+    public bool IsOfClient => cause is null;
+
+    /// <summary>Null unless the outcome is the work of a step.</summary>
+    public StepRequestLog? StepRequests { get; init; }
+
     /// <summary>Places are counted for each label, so a build that adds a call of another type leaves the keys of the others as they were.</summary>
     /// <param name="label">The target and the type.</param>
     /// <param name="ownCause">Empty unless the item names another cause than that of the outcome.</param>

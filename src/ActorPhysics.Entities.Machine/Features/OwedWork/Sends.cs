@@ -47,8 +47,13 @@ internal static class Sends
         }
     }
 
-    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
-        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
+    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids)
+    {
+        ByteString id = ids.Next(LabelOf(send), send.Cause);
+        OwedItem item = ItemOf(context, sender, send, id, HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
+        ids.StepRequests?.Add(send, item);
+        return item;
+    }
 
     public static OwedItem ItemOf(
         in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs, TimeRange? firstRun) => new()

@@ -1,5 +1,4 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -24,17 +23,9 @@ internal static class FirstRuns
     /// <summary>For work that follows after a delay. Null if the put-back came before that had passed.</summary>
     public static TimeRange? After(TimeRange? firstRun, ulong delayMs) => firstRun is null ? null : Between(firstRun.From + delayMs, firstRun.To);
 
-    /// <summary>For a timer that is being set. A calendar timer has its due time in its id, so it repeats nothing.</summary>
-    public static TimeRange? OfTimer(in EntityWrite write, TimerRow timer, TimeRange? ofSetter)
-    {
-        if (ofSetter is null || timer.Schedule is not null)
-        {
-            return null;
-        }
-
-        ulong delayMs = new LogTime(timer.Due).MillisecondsSince(write.Context.Time);
-        return After(ofSetter, timer is { Name: StepsFeature.DelayTimer, Message: not null } ? UndoneSteps.BeginWait(write, delayMs) : delayMs);
-    }
+    /// <summary>Notes that the item may also have been sent at that time.</summary>
+    public static void Include(OwedItem item, ulong time) =>
+        item.FirstRun = Between(Math.Min(time, item.FirstRun?.From ?? time), Math.Max(time, item.FirstRun?.To ?? time));
 
     /// <summary>
     /// What an outcome passes on. It can take over the work of a timer: a schedule does when it gets new times, and a process when another wait

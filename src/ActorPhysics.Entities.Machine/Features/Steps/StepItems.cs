@@ -19,6 +19,9 @@ internal static class StepItems
     /// <summary>The question that starts a child.</summary>
     public const string StartMessage = "$step-start";
 
+    /// <summary>Asks a child to tell its end again.</summary>
+    public const string ProbeMessage = "$step-probe";
+
     /// <summary>The message to itself by which a process goes on with a fan-out.</summary>
     public const string NextMessage = "$step-next";
 

@@ -26,6 +26,8 @@ internal sealed class StepsFeature : Feature
 
     public static bool IsAnswer(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.Message: { StepTag: not 0, Answer: not null } };
 
+    public static bool EntersStep(Outcome outcome) => outcome.Events.Count > 0 && outcome.Events.Any(static each => each.Name == EnteredEvent);
+
     public static bool IsNoted(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
         IsAnswer(item) && NoteOf(Find(tables, entity), item) is not null;
 
@@ -107,7 +109,7 @@ internal sealed class StepsFeature : Feature
     /// <summary>All answers so far are late for a new step.</summary>
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
-        if (outcome.Events.Count > 0 && outcome.Events.Any(static each => each.Name == EnteredEvent))
+        if (EntersStep(outcome))
         {
             Clear(write);
         }

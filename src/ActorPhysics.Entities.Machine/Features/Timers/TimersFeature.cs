@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -80,7 +81,9 @@ internal sealed class TimersFeature : Feature
                 timer.HeadStartMs = HeadStart.After(headStart, timer, write.Context.Time, write.Context.MachineVersion);
             }
 
-            timer.FirstRun = FirstRuns.OfTimer(write, timer, ids?.FirstRun);
+            // A calendar timer has its due time in its id, so it repeats nothing.
+            ulong delayMs = new LogTime(timer.Due).MillisecondsSince(write.Context.Time);
+            timer.FirstRun = timer.Schedule is null ? FirstRuns.After(ids?.FirstRun, delayMs) : null;
             ArrivingTimers.Drop(write, timer.Name);
             TimerRows.Replace(write.Tables, write.Entity, timer, write.Context.Time);
         }

@@ -63,6 +63,28 @@ public sealed class RepeatedWorkTests
         Assert.Equal((2, 2), (_charges.Distinct().Count(), (await bills.GetAsync("asking"))!.Number));
     }
 
+    [Theory]
+    [BothHosts]
+    public async Task A_charge_that_an_undone_step_has_made_under_another_key_waits_for_an_operator(Host host)
+    {
+        await using HostCluster cluster = await StartAsync(host);
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
+        await cluster.EntitiesOf(1).Get<Rent>("a").AskAsync(new IssueBill("card"));
+        Dictionary<string, JsonObject> lines = await ExportAsync(cluster, "rent");
+        await cluster.EntitiesOf(1).Get<Rent>("a").AskAsync(new NewCard("card"));
+        await UntilPaidAsync(cluster, "rent", "a");
+
+        await ImportAsync(cluster, lines["a"]);
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
+        await HostCluster.UntilAsync(async () =>
+            (await cluster.SucceedsAsync("outbox", "--dead")).Contains("that a put-back has undone", StringComparison.Ordinal));
+
+        Assert.Single(_charges.Distinct());
+        await cluster.SucceedsAsync("outbox", "requeue", "--reason", "Held:", "--force");
+        await UntilPaidAsync(cluster, "rent", "a");
+        Assert.Equal(2, _charges.Distinct().Count());
+    }
+
     [Fact]
     public async Task A_job_repeats_its_messages_when_its_batches_have_shifted_and_a_new_start_does_not()
     {
@@ -142,6 +164,8 @@ public sealed class RepeatedWorkTests
             State.Card = issue.Card;
             MoveTo(WaitUntilDue);
         }
+
+        public void Handle(NewCard _) => MoveTo(Charge);
 
         private Step WaitUntilDue() => After(TimeSpan.Zero, then: Charge);
 
