@@ -74,6 +74,7 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
         else
         {
             store.Main.Set(ResultKey, end);
+            RepeatAfterPutBack(parent);
         }
     }
 
@@ -87,6 +88,16 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
 
         ServiceAnswer? end = IsStartedBy(probe) ? await store.Main.FindAsync(ResultKey, ServiceAnswer.Parser).ConfigureAwait(true) : null;
         Tell(probe.Parent!, new StepSignal(probe.Tag, IsRepeat: true).ToMessage(StepSignal.Ended, context.Cause, end ?? Gone()));
+    }
+
+    /// <summary>The parent may have a receipt for this end, from before a put-back of both. The answer to a probe has a new id.</summary>
+    private void RepeatAfterPutBack(ParentRow parent)
+    {
+        if (context.Source.Restores.WasPutBack)
+        {
+            Message probe = new StepSignal(parent.Tag, parent.Key).ToMessage(StepSignal.Probe, parent.Context);
+            sends.AddAsNew(new Send { Entity = sends.Self, Message = probe });
+        }
     }
 
     private static ServiceAnswer Gone() => new() { Failure = "The child was deleted, was erased or has expired, so it has no result." };

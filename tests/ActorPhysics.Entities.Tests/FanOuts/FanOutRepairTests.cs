@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Runtime;
@@ -59,6 +58,24 @@ public sealed class FanOutRepairTests
         await Assert.ThrowsAsync<InvalidOperationException>(() => _shop.AnswerAsync("a"));
         _shop.Shard.Paused = usual;
         await _shop.DeliverAsync();
+
+        Assert.Equal("Done: A", _shop.Summary);
+        Assert.Empty(_shop.DeadLetters);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_child_that_is_put_back_tells_its_end_again_at_once(bool withParent)
+    {
+        await _shop.PublishAsync(new Publish("children", Days: 30), "a");
+        Action putChildBack = _shop.Export(withRequests: true, entity: _shop.Calls[0].Call.Key.ToStringUtf8());
+        Action putParentBack = withParent ? _shop.Export(withTimers: true) : () => { };
+        await _shop.AnswerAllAsync();
+
+        putChildBack();
+        putParentBack();
+        await _shop.AnswerAllAsync();
 
         Assert.Equal("Done: A", _shop.Summary);
         Assert.Empty(_shop.DeadLetters);

@@ -9,7 +9,6 @@ using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -68,18 +67,21 @@ internal sealed class Printery
         }
     }
 
-    /// <summary>Returns what puts the book back as it is now.</summary>
-    public Action Export(bool withTimers = false)
+    /// <summary>Returns what puts the book or a sheet back as it is now.</summary>
+    public Action Export(bool withTimers = false, bool withRequests = false, string entity = "book/a")
     {
-        EntityRow row = Tables.RowOf(BookKey.Span);
+        ByteString key = ByteString.CopyFromUtf8(entity);
+        EntityType type = _build.Find(key.Span)!;
+        EntityRow row = Tables.RowOf(key.Span);
         var back = new PutBack { Token = 1, ReplacesCollections = true, ReplacesTimers = true, AsOf = Shard.Now + 1 };
-        back.Timers.Add(withTimers ? Shard.Export("book/a").Timers : []);
+        back.Timers.Add(withTimers ? Shard.Export(entity).Timers : []);
+        back.Awaited.Add(withRequests ? Shard.Export(entity).Awaited : []);
         back.Collections.Add(row.Collections.Select(each =>
-            new CollectionEdits { Name = each.Name, IsList = each.IsList, Items = { ItemRows.ReadAll(Tables, BookKey, each) } }));
-        Outcome outcome = ProcessRepair.Complete(_build.Require("book"), "a", ByteString.Empty, row.State, back, now: default);
+            new CollectionEdits { Name = each.Name, IsList = each.IsList, Items = { ItemRows.ReadAll(Tables, key, each) } }));
+        Outcome outcome = ProcessRepair.Complete(type, type.IdOf(key), ByteString.Empty, row.State, back, now: default);
         return () =>
         {
-            EntityRequest request = Shard.RequestOf("book/a", outcome);
+            EntityRequest request = Shard.RequestOf(entity, outcome);
             outcome.State = row.State;
             Assert.Equal(Verdict.Done, Shard.Apply(request));
         };
@@ -198,7 +200,8 @@ internal sealed class Printery
     {
         EntityType type = _build.Find(call.Key.Span)!;
         EntityRow row = Tables.RowOf(call.Key.Span);
-        if (call.Message.Name == StepSignal.Start && Receipts.FirstReply(Tables, call.Key.Span, row, origin, out _) is { } first)
+        if (call.Message.Name is StepSignal.Start or StepSignal.Ended
+            && Receipts.FirstReply(Tables, call.Key.Span, row, origin, out _) is { } first)
         {
             return first.Json;
         }
