@@ -5,7 +5,6 @@ using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.FanOuts;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

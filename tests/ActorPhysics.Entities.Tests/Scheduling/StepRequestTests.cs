@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
@@ -224,13 +225,43 @@ public sealed class StepRequestTests : LoanHarness
             Assert.Equal(2, _heldCharges);
         }
 
-        // The detour has used the keys of the next two rounds for messages without a subject.
-        Assert.Equal((2, 4), await FinishAsync(months: 3));
+        await FinishAsync(months: 3);
         Assert.Equal(2, _heldCharges);
     }
 
     [Fact]
-    public async Task A_held_request_names_its_first_time_and_goes_out_when_it_is_forced()
+    public async Task A_request_that_is_forced_gets_no_key_that_a_detour_has_used()
+    {
+        PutBack(await PayThreeOnDetourAsync());
+        Assert.Equal((3, 3), await FinishAsync(months: 3));
+
+        // The fifth rate has the place of the detour's third.
+        Assert.Equal((0, 4), await FinishAsync(months: 1));
+        await RunAsync(_shard, MonthMs);
+        Assert.Equal(2, _shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
+
+        Assert.Equal((0, 6), await FinishAsync(months: 1));
+        Assert.Equal(6, SentTo("mail").DistinctBy(item => item.Id).Count());
+    }
+
+    [Fact]
+    public async Task A_put_back_that_is_taken_back_leaves_nothing_undone()
+    {
+        EntityCall earlier = await OpenAsync(rates: 9);
+        await PayEarlyAsync(3);
+        EntityCall later = Export();
+
+        PutBack(earlier);
+        PutBack(later);
+        await RunAsync(_shard, 0);
+        await PayEarlyAsync(3);
+
+        Assert.Equal((0, 7), await FinishAsync(months: 1));
+        Assert.Equal(7, SentTo("mail").Length);
+    }
+
+    [Fact]
+    public async Task A_held_request_names_the_undone_one_and_goes_out_when_it_is_forced()
     {
         EntityCall line = await PayThreeOnDetourAsync();
         PutBack(line);
@@ -238,9 +269,9 @@ public sealed class StepRequestTests : LoanHarness
         _shard.ChangeDead(DeadLetterAction.Drop);
         await RunAsync(_shard, MonthMs);
 
-        StoreCursor letter = _shard.Machine.Tables.Scan(EntityTable.DeadLetters);
-        Assert.True(letter.MoveNext());
-        Assert.Matches("Held: it repeats a request of 20.*Z that a put-back has undone", DeadRow.Parser.ParseFrom(letter.Value).ToString());
+        EffectId firstKey = EffectIds.Decode(SentTo("cards")[1].Id);
+        string reason = OwedListing.ReadDead(_shard.Machine.Tables).Single(letter => letter.Effect.Destination == "cards").Reason;
+        Assert.Matches($"Held: it repeats a request of 20.*Z with the key {firstKey} that a put-back has undone", reason);
         Assert.Equal(3, _shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
         await RunAsync(_shard, 0);
         Assert.Equal((0, 4), await FinishWithoutAuditAsync(months: 0));
@@ -390,12 +421,15 @@ public sealed class StepRequestTests : LoanHarness
     }
 
     /// <summary>No provider answers here, so every call that was not held is still pending.</summary>
-    private void AssertOneKeyForEachRate()
-    {
-        IEnumerable<OwedItem> charges = OwedListing.ReadPendingOf(_shard.Machine.Tables, Key)
-            .Where(item => item is { Queue: "cards", HeldAs.IsEmpty: true });
-        Assert.All(charges.GroupBy(item => item.Call.Message.Json), rate => Assert.Single(rate.DistinctBy(item => item.Id)));
-    }
+    private OwedItem[] SentTo(string queue) =>
+    [
+        .. OwedListing.ReadPendingOf(_shard.Machine.Tables, Key)
+            .Where(item => item.Queue == queue && item.HeldAs.IsEmpty)
+            .OrderBy(item => item.Number),
+    ];
+
+    private void AssertOneKeyForEachRate() =>
+        Assert.All(SentTo("cards").GroupBy(item => item.Call.Message.Json), rate => Assert.Single(rate.DistinctBy(item => item.Id)));
 
     private void PutBack(EntityCall line)
     {

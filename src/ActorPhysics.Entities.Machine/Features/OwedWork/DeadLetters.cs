@@ -139,7 +139,7 @@ internal static class DeadLetters
             HeadStartMs = endsDoubt ? HeadStart.WithoutDoubt(headStart) | putBackMark : headStart,
             FirstRun = former.FirstRun,
             HeldAs = former.HeldAs,
-            UndoneAt = former.UndoneAt,
+            Repeats = former.Repeats,
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.

@@ -180,7 +180,7 @@ internal static class HeldCalls
     {
         string origin = HeadStart.DoubtOf(item.HeadStartMs) switch
         {
-            _ when item.UndoneAt != 0 => $"a request of {ArchiveTime.Text(new LogTime(item.UndoneAt))} that a put-back has undone",
+            _ when item.Repeats is { } undone => $"a request of {Describe(undone)} that a put-back has undone",
             KeyDoubt.Order => "one of several requests without IHasSubject",
             KeyDoubt.None when item.Queue == OwedQueues.Messages => "work that was due over a day ago",
             _ => "work from before the upgrade from 0.5.0",
@@ -189,4 +189,7 @@ internal static class HeldCalls
         return $"Held: it repeats {origin}, and may have {risk}. "
             + "Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
     }
+
+    private static string Describe(UndoneRequest request) =>
+        ArchiveTime.Text(new LogTime(request.Time)) + (request.Id.IsEmpty ? "" : $" with the key {EffectIds.Decode(request.Id)}");
 }

@@ -3,6 +3,7 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Machine;
 
@@ -38,17 +39,9 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
             return;
         }
 
-        byte[] key = StepRequestKeys.ById(write.Entity, item.Id);
         if (_putBack is not null)
         {
-            if (Tables.Find(key, StepRequest.Parser) is { } earlier)
-            {
-                Repeat(item, earlier);
-            }
-            else
-            {
-                CompareWithUndone(send, item, _putBack);
-            }
+            Compare(send, item, _putBack);
         }
 
         var request = new StepRequest
@@ -57,17 +50,20 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
             Clock = Tables.Tick(write.Context.Time),
             FirstTime = item.FirstRun?.From ?? item.Since,
             Doubt = (ulong)HeadStart.DoubtOf(item.HeadStartMs),
-            UndoneAt = item.UndoneAt,
+            Repeats = item.Repeats,
         };
-        Tables.Put(key, request);
-        Tables.Store.Put(StepRequestKeys.ByLabel(write.Entity, request.Label, request.Clock), []);
+        Tables.Put(StepRequestKeys.ById(write.Entity, item.Id), request);
+        Tables.Store.Put(StepRequestKeys.ByLabel(write.Entity, request.Label, request.Clock), send.HasEntity ? [] : item.Id.Span);
     }
 
-    private static void HoldAsUndone(OwedItem item, ulong clock)
+    private static void HoldAsRepeat(OwedItem item, UndoneRequest undone)
     {
-        item.UndoneAt = clock >> StreamRequests.ClockCounterBits;
+        item.Repeats = undone;
         HeldCalls.RaiseDoubt(item, KeyDoubt.Order);
     }
+
+    private static UndoneRequest UndoneAt(ulong clock, ReadOnlySpan<byte> id) =>
+        new() { Time = clock >> StreamRequests.ClockCounterBits, Id = ByteString.CopyFrom(id) };
 
     /// <summary>The id of a child follows from that of its start, so only its type counts.</summary>
     private static ulong LabelOf(Send send, string subject)
@@ -78,32 +74,36 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
         return XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{Sends.QueueOf(send)}\0{target}\0{subject}"));
     }
 
-    /// <param name="earlier">The request that has had the item's id.</param>
-    private void Repeat(OwedItem item, StepRequest earlier)
+    private void Compare(Send send, OwedItem item, PutBackRow putBack)
     {
-        FirstRuns.Include(item, earlier.FirstTime);
-        item.UndoneAt = earlier.UndoneAt;
-        HeldCalls.RaiseDoubt(item, (KeyDoubt)earlier.Doubt);
-        byte[] key = StepRequestKeys.ByLabel(write.Entity, earlier.Label, earlier.Clock);
-        if (Tables.Store.TryGet(key, out _))
+        while (Tables.Find(StepRequestKeys.ById(write.Entity, item.Id), StepRequest.Parser) is { } earlier)
         {
-            Tables.Store.Delete(key);
+            byte[] key = StepRequestKeys.ByLabel(write.Entity, earlier.Label, earlier.Clock);
+            if (Tables.Store.TryGet(key, out _))
+            {
+                Tables.Store.Delete(key);
+                FirstRuns.Include(item, earlier.FirstTime);
+                item.Repeats = earlier.Repeats;
+                HeldCalls.RaiseDoubt(item, (KeyDoubt)earlier.Doubt);
+                return;
+            }
+
+            // Another request was taken for its repeat, so this may be different work. If an operator says so, no receiver must know its id.
+            HoldAsRepeat(item, UndoneAt(earlier.Clock, send.HasEntity ? [] : item.Id.Span));
+            item.Id = EffectIds.Derive(item.Id, "other work");
         }
-        else
-        {
-            // Another request was taken for its repeat, so this one may be different work under the same id.
-            HoldAsUndone(item, earlier.Clock);
-        }
+
+        CompareLabel(send, item, putBack);
     }
 
-    private void CompareWithUndone(Send send, OwedItem item, PutBackRow putBack)
+    private void CompareLabel(Send send, OwedItem item, PutBackRow putBack)
     {
         // The subject may have been added since. Without one, nothing says that a client's request is about the same thing.
-        ulong? sameSubject = send.Subject.Length > 0 ? TakeUndone(LabelOf(send, send.Subject), putBack) : null;
-        ulong? undone = sameSubject ?? TakeUndone(LabelOf(send, subject: ""), putBack);
-        if ((isOfClient ? sameSubject : undone) is { } clock)
+        UndoneRequest? sameSubject = send.Subject.Length > 0 ? TakeUndone(LabelOf(send, send.Subject), putBack) : null;
+        UndoneRequest? sameType = sameSubject ?? TakeUndone(LabelOf(send, subject: ""), putBack);
+        if ((isOfClient ? sameSubject : sameType) is { } undone)
         {
-            HoldAsUndone(item, clock);
+            HoldAsRepeat(item, undone);
         }
         else if (!isOfClient && putBack.UnrecordedSteps is { } steps)
         {
@@ -112,18 +112,18 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
         }
     }
 
-    /// <summary>Removes the row of the first undone request with this label, and returns its clock; null if none is left.</summary>
-    private ulong? TakeUndone(ulong label, PutBackRow putBack)
+    /// <summary>Removes the row of the first undone request with this label, and returns it; null if none is left.</summary>
+    private UndoneRequest? TakeUndone(ulong label, PutBackRow putBack)
     {
-        foreach (ClockRange range in putBack.Undone)
+        foreach (ClockRange range in StepRequestsFeature.RangesOf(putBack))
         {
             StoreCursor row = Tables.Store.Scan(
                 StepRequestKeys.ByLabel(write.Entity, label, range.From), StepRequestKeys.ByLabel(write.Entity, label, range.To));
             if (row.MoveNext())
             {
-                byte[] key = row.Key.ToArray();
-                Tables.Store.Delete(key);
-                return StepRequestKeys.ClockOf(key, value: []);
+                UndoneRequest undone = UndoneAt(StepRequestKeys.ClockOf(row.Key, row.Value), row.Value);
+                Tables.Store.Delete(row.Key.ToArray());
+                return undone;
             }
         }
 

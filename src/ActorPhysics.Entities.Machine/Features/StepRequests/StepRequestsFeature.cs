@@ -23,20 +23,30 @@ internal sealed class StepRequestsFeature : Feature
     public static void Undo(in EntityWrite write, ulong asOf)
     {
         PutBackRow row = PutBacksFeature.Find(write.Tables, write.Entity) ?? new PutBackRow();
-        var undone = new ClockRange { From = asOf << StreamRequests.ClockCounterBits, To = write.Tables.Tick(write.Context.Time) };
-        while (row.Undone is [.., var last] && (last.To >= undone.From || row.Undone.Count == MaxUndoneRanges))
+        row.Undone.Add(new ClockRange { From = asOf << StreamRequests.ClockCounterBits, To = write.Tables.Tick(write.Context.Time) });
+        if (row.Undone is [var oldest, var next, ..] and { Count: > MaxUndoneRanges })
         {
-            undone.From = Math.Min(undone.From, last.From);
-            row.Undone.RemoveAt(row.Undone.Count - 1);
-        }
-
-        if (undone.From < undone.To)
-        {
-            row.Undone.Add(undone);
+            next.From = Math.Min(oldest.From, next.From);
+            row.Undone.RemoveAt(0);
         }
 
         row.UnrecordedSteps = UnrecordedHistory.Count(write, asOf, row.UnrecordedSteps);
         PutBacksFeature.Save(write.Tables, write.Entity, row);
+    }
+
+    /// <summary>The ranges that the present state lacks, in ascending order. A put-back that was itself undone has none.</summary>
+    public static IEnumerable<ClockRange> RangesOf(PutBackRow row)
+    {
+        Stack<ClockRange> ranges = [];
+        foreach (ClockRange range in row.Undone.Reverse())
+        {
+            if (!ranges.TryPeek(out ClockRange? later) || range.To < later.From)
+            {
+                ranges.Push(range);
+            }
+        }
+
+        return ranges;
     }
 
     public override void BeforeCommit(in EntityWrite write)
