@@ -74,6 +74,14 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
         }
     }
 
+    /// <summary>Starts a running item again under another identity, so that it meets neither the id nor the tag of an undone child.</summary>
+    public async ValueTask StartAsOtherAsync(RunningItem item)
+    {
+        item.Identity = IdentityOf($"other than {item.Identity.ToBase64()}");
+        item.Tag = FindFreeTag(item.Identity);
+        Start(item, await ReadRequestAsync(item.Index).ConfigureAwait(true));
+    }
+
     /// <param name="end">The answer of a call, or the news of a child's end or refusal.</param>
     public async ValueTask HoldAsync(RunningItem item, Message end)
     {
@@ -226,14 +234,21 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
             SubjectWarnings.RepeatsFanOut(logger, context.Type.Name, context.Id);
         }
 
-        for (int attempt = 0; item.Tag == 0 || Find(item.Tag) is not null; attempt++)
-        {
-            item.Tag = StepTags.OfItem(row, item.Identity, attempt);
-        }
-
+        item.Tag = FindFreeTag(item.Identity);
         row.Started++;
         row.Running.Add(item);
         return item;
+    }
+
+    private ulong FindFreeTag(ByteString identity)
+    {
+        ulong tag = 0;
+        for (int attempt = 0; tag == 0 || Find(tag) is not null; attempt++)
+        {
+            tag = StepTags.OfItem(row, identity, attempt);
+        }
+
+        return tag;
     }
 
     private void Start(RunningItem item, Send send)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -134,7 +135,11 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
 
     private async ValueTask OnStartedAsync(StepSignal signal)
     {
-        if (message.Answer.HasRefusal)
+        if (message.Answer.Failure == StepItems.TakenIdFailure)
+        {
+            await OnIdTakenAsync(signal.Tag).ConfigureAwait(true);
+        }
+        else if (message.Answer.HasRefusal)
         {
             await TryHoldAsync(signal.Tag, isFailure: true).ConfigureAwait(true);
         }
@@ -143,6 +148,18 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         {
             // The reply is that to a start before a put-back, so the child may have told its end long ago.
             fanOut.TellChild(item, StepSignal.Probe);
+        }
+    }
+
+    private async ValueTask OnIdTakenAsync(ulong tag)
+    {
+        if (await Work.FindAsync(tag).ConfigureAwait(true) is { Row.Phase: FanOutPhase.Open } fanOut && fanOut.Find(tag) is { } item)
+        {
+            await fanOut.StartAsOtherAsync(item).ConfigureAwait(true);
+        }
+        else
+        {
+            await TryHoldAsync(tag, isFailure: true).ConfigureAwait(true);
         }
     }
 

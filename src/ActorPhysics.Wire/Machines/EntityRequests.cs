@@ -78,6 +78,9 @@ internal static class EntityRequests
     /// <summary>From this version on, a shard records the requests of steps, and holds those that a put-back would double.</summary>
     public const int StepRequestsVersion = 17;
 
+    /// <summary>From this version on, a shard returns the start of a child whose id an undone one has taken.</summary>
+    public const int TakenChildIdsVersion = 18;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 

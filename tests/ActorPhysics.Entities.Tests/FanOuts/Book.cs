@@ -24,6 +24,8 @@ internal sealed class BookState : ProcessState
 
     public bool IsWithdrawn { get; set; }
 
+    public bool SkipsTurn { get; set; }
+
     public List<string> Seen { get; set; } = [];
 }
 
@@ -64,6 +66,7 @@ internal sealed class Book : EarlierBook
         Action action = act.What switch
         {
             "withdraw" => () => State.IsWithdrawn = true,
+            "skip a turn" => () => State.SkipsTurn = true,
             "clear" => Pages.Clear,
             "set" => () => Pages.Set(0, new Print("other")),
             "delete" => Delete,
@@ -85,6 +88,7 @@ internal sealed class Book : EarlierBook
             "subjects" => CallAll("press", State.Texts.Select(text => new Bind(text)), then: Bound, atOnce: atOnce),
             "listed calls" => CallAll("press", Pages, then: Done, each: Keep, atOnce),
             "later children" => After(TimeSpan.FromHours(1), then: Spread),
+            "children in turn" => After(TimeSpan.FromHours(1), then: Begin),
             "named child" => Run<Sheet>("one", prints[0], then: GotOne),
             "children" => RunAll<Sheet>(prints, then: GotAll, atOnce: atOnce),
             _ => RunAll<Sheet>(Pages, then: Done, each: Keep, atOnce),
@@ -94,6 +98,16 @@ internal sealed class Book : EarlierBook
     }
 
     private Step Spread() => RunAll<Sheet>(State.Texts.Select(text => new Print(text)), then: GotAll);
+
+    private Step Begin() => State.SkipsTurn ? RunAll<Sheet>(Array.Empty<Print>(), then: GotTurn) : TakeTurn();
+
+    private Step TakeTurn() => RunAll<Sheet>([new Print(State.Texts[State.Seen.Count])], then: GotTurn);
+
+    private Step GotTurn(Answers<Print, string> answers)
+    {
+        State.Seen.AddRange(answers.Select(TextOf));
+        return State.Seen.Count < State.Texts.Length ? TakeTurn() : GoTo(Done);
+    }
 
     private void Keep(Answer<Print, string> answer)
     {

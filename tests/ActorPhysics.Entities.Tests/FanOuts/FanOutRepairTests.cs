@@ -103,6 +103,41 @@ public sealed class FanOutRepairTests
     }
 
     [Theory]
+    [InlineData(DeadLetterAction.Drop, 1, "a b", "Done: doubt, doubt")]
+    [InlineData(DeadLetterAction.ForceRequeue, 1, "a b a b", "Done: A, B")]
+    [InlineData(DeadLetterAction.ForceRequeue, 3, "a b a b", "Done: A, B")]
+    public async Task A_child_in_the_place_of_an_undone_one_does_not_get_its_result(
+        DeadLetterAction action, int putBacks, string printed, string summary)
+    {
+        await _shop.PublishAsync(new Publish("children in turn", Days: 30), "a", "b");
+        Action putBack = _shop.Export(withTimers: true);
+        await _shop.AskAsync(new Act("skip a turn"));
+        await PassAnHourAsync();
+        Assert.Equal("Done: A, B", _shop.Summary);
+
+        for (int time = 0; time < putBacks; time++)
+        {
+            // Without the skipped turn, "b" is started where "a" was.
+            putBack();
+            long heldStarts = 0;
+            for (int hour = 0; hour < 6; hour++)
+            {
+                await PassAnHourAsync();
+                heldStarts += _shop.Shard.Queue(OwedQueues.Messages).Dead;
+                _shop.Shard.ChangeDead(action);
+            }
+
+            Assert.Equal((printed, summary, 2L), (string.Join(' ', _shop.Calls.Select(Printery.TextOf)), _shop.Summary, heldStarts));
+        }
+
+        Task PassAnHourAsync()
+        {
+            _shop.Shard.Wait(3_600_000);
+            return _shop.AnswerAllAsync();
+        }
+    }
+
+    [Theory]
     [InlineData("calls", "delete")]
     [InlineData("listed children", "delete")]
     [InlineData("listed calls", "expire")]

@@ -178,10 +178,18 @@ internal sealed class Printery
             return AttemptResult.Dead("The method throws.");
         }
 
+        Origin origin = Shard.OriginOf(attempt).Clone();
+        ByteString id = attempt.Item.Id;
+        if (attempt.Item.Call.Message.Name == StepSignal.Probe)
+        {
+            // Only a runtime gives a probe a random id.
+            origin.Receipt = id = EffectIds.Derive(id, $"{attempt.Item.Number}");
+        }
+
         ServiceAnswer reply;
         try
         {
-            reply = new ServiceAnswer { Body = await HandleAsync(attempt.Item.Call, Shard.OriginOf(attempt), attempt.Item.Id) };
+            reply = new ServiceAnswer { Body = await HandleAsync(attempt.Item.Call, origin, id) };
         }
         catch (Exception wait) when (wait is EarlierWaitException or EntityException { Failure: EntityFailure.UnknownRequest })
         {

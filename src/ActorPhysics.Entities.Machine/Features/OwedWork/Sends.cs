@@ -35,7 +35,13 @@ internal static class Sends
             send.Cause = EffectIds.OfFiring(sender.Span, timer);
         }
 
-        OwedItem item = ItemOf(context, sender, send, ids);
+        OwedItem item = UnrecordedItemOf(context, sender, send, ids);
+        if (ids.StepRequests?.TryReturnStart(item) == true)
+        {
+            return;
+        }
+
+        ids.StepRequests?.Add(send, item);
         PutBacksFeature.ExpectAnswer(tables, context, sender.Span, item);
         if (send.Questions.Count > 0)
         {
@@ -49,8 +55,7 @@ internal static class Sends
 
     public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids)
     {
-        ByteString id = ids.Next(LabelOf(send), send.Cause);
-        OwedItem item = ItemOf(context, sender, send, id, HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
+        OwedItem item = UnrecordedItemOf(context, sender, send, ids);
         ids.StepRequests?.Add(send, item);
         return item;
     }
@@ -155,6 +160,9 @@ internal static class Sends
             FirstRun = item.FirstRun,
             AfterErasure = ErasedWork.MarkOf(tables, entity, item),
         };
+
+    private static OwedItem UnrecordedItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
+        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
 
     private static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
     {

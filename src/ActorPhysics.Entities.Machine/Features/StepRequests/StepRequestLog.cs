@@ -56,6 +56,28 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
         Tables.Store.Put(StepRequestKeys.ByLabel(write.Entity, request.Label, request.Clock), send.HasEntity ? [] : item.Id.Span);
     }
 
+    /// <summary>
+    /// Answers the start of a child in place of <see cref="Add"/>, if another request was taken to repeat the one with its id. A new id for the
+    /// start alone would still reach the undone child. The answer passes its doubt on to the parent's next start.
+    /// </summary>
+    public bool TryReturnStart(OwedItem item)
+    {
+        if (_putBack is null || write.Context.MachineVersion < EntityRequests.TakenChildIdsVersion
+            || item.Call.Message.Name != StepItems.StartMessage
+            || Tables.Find(StepRequestKeys.ById(write.Entity, item.Id), StepRequest.Parser) is not { } earlier
+            || Tables.Store.TryGet(StepRequestKeys.ByLabel(write.Entity, earlier.Label, earlier.Clock), out _))
+        {
+            return false;
+        }
+
+        // The parent has receipts for the answers from before each put-back.
+        item.Id = EffectIds.Derive(item.Id, $"returned at {Tables.Tick(write.Context.Time)}");
+        HeldCalls.RaiseDoubt(item, KeyDoubt.Order);
+        var failure = new Settlement { Answer = new ServiceAnswer { Failure = StepItems.TakenIdFailure } };
+        Questions.Conclude(Tables, write.Context, write.Entity, item, failure);
+        return true;
+    }
+
     private static void HoldAsRepeat(OwedItem item, UndoneRequest undone)
     {
         item.Repeats = undone;

@@ -19,6 +19,9 @@ internal static class StepItems
     /// <summary>The question that starts a child.</summary>
     public const string StartMessage = "$step-start";
 
+    /// <summary>The failure with which a shard returns a start, so that the parent chooses another id. It is replicated state.</summary>
+    public const string TakenIdFailure = "A child that a put-back has undone has this id.";
+
     /// <summary>Asks a child to tell its end again.</summary>
     public const string ProbeMessage = "$step-probe";
 

@@ -85,6 +85,32 @@ public sealed class RepeatedWorkTests
         Assert.Equal(2, _charges.Distinct().Count());
     }
 
+    [Theory]
+    [BothHosts]
+    public async Task A_child_that_is_forced_in_the_place_of_an_undone_one_does_its_own_work(Host host)
+    {
+        await using HostCluster cluster = await StartAsync(host);
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
+        await cluster.EntitiesOf(1).Get<Lease>("a").AskAsync(new IssueBill("card"));
+        Dictionary<string, JsonObject> lines = await ExportAsync(cluster, "lease");
+        await cluster.EntitiesOf(1).Get<Lease>("a").AskAsync(new Discount(1));
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
+        await UntilPaidAsync(cluster, "lease", "a");
+
+        // Without the free month, the second rate is started where the first one was.
+        await ImportAsync(cluster, lines["a"]);
+        for (int rate = 0; rate < 2; rate++)
+        {
+            await HostCluster.UntilAsync(async () =>
+                (await cluster.SucceedsAsync("outbox", "--dead")).Contains("Held:", StringComparison.Ordinal));
+            Assert.Equal(2 + rate, _charges.Distinct().Count());
+            await cluster.SucceedsAsync("outbox", "requeue", "--reason", "Held:", "--force");
+        }
+
+        await UntilPaidAsync(cluster, "lease", "a");
+        Assert.Equal(["rate 0", "rate 1", "rate 0", "rate 1"], _charges.Distinct().Select(charge => charge.Card));
+    }
+
     [Fact]
     public async Task A_job_repeats_its_messages_when_its_batches_have_shifted_and_a_new_start_does_not()
     {
@@ -145,8 +171,9 @@ public sealed class RepeatedWorkTests
     {
         HostCluster cluster = await new HostCluster(host, nodes: 1, "effects.max-backoff = 1 s")
         {
-            Machines = (_, machines) =>
-                machines.AddEntity<Bill>("bill").AddEntity<BillNumbers>("numbers").AddEntity<Rent>("rent").AddEntity<Rebate>("rebate"),
+            Machines = (_, machines) => machines
+                .AddEntity<Bill>("bill").AddEntity<BillNumbers>("numbers").AddEntity<Rent>("rent").AddEntity<Rebate>("rebate")
+                .AddEntity<Lease>("lease").AddEntity<LeaseRate>("rate"),
             Effects = (_, effects) => effects.AddService<Collect, string>("cards", (collect, key, _) =>
             {
                 _charges.Enqueue((collect.Card, key));
@@ -172,6 +199,34 @@ public sealed class RepeatedWorkTests
         private Step Charge() => Call("cards", new Collect(State.Card, Attempt: 1), then: Paid);
 
         private Step Paid(Answer<Collect, string> _) => End();
+    }
+
+    internal sealed class Lease : Process<BillState>
+    {
+        public void Handle(IssueBill _) => MoveTo(WaitUntilDue);
+
+        public void Handle(Discount _) => State.Discounts++;
+
+        private Step WaitUntilDue() => After(TimeSpan.Zero, then: Begin);
+
+        private Step Begin() => State.Discounts > 0 ? RunAll<LeaseRate>(Array.Empty<Collect>(), then: Count) : Charge();
+
+        private Step Charge() => RunAll<LeaseRate>([new Collect($"rate {State.Number}", Attempt: 1)], then: Count);
+
+        private Step Count(Answers<Collect, string> answers)
+        {
+            State.Number += answers.Count;
+            return State.Number < 2 ? Charge() : GoTo(Paid);
+        }
+
+        private Step Paid() => End();
+    }
+
+    internal sealed class LeaseRate : Process<BillState>
+    {
+        private Step Start(Collect collect) => Call("cards", collect, then: Paid);
+
+        private Step Paid(Answer<Collect, string> answer) => EndWith(answer.Reply);
     }
 
     /// <summary>A timer starts it, which a test can hold back and put back.</summary>
