@@ -13,6 +13,7 @@ namespace ActorPhysics.Hosts.Tests.Entities.Crashes;
 public sealed class CrashProcessTests
 {
     private const string Id = "spring";
+    private const int MostCrashes = 16;
 
     [Theory]
     [InlineData(Host.Standalone, 3, Route.Timer, Harm.Overflow, "the request Rebuild to")]
@@ -36,7 +37,7 @@ public sealed class CrashProcessTests
         await nodes.UntilAsync(async _ => (await nodes.RunAsync("health")).Output.Contains(finding, StringComparison.Ordinal));
         await nodes.UntilAsync(_ => Task.FromResult(nodes.HaveLogged($"From now on {finding}")));
         await nodes.UntilAsync(async entities => await entities.Get(Catalog.Name, "other").AskAsync(new Count(1), idempotencyKey: "once") == 1);
-        Assert.InRange(nodes.Crashes, 2, 16);
+        Assert.InRange(nodes.Crashes, 2, MostCrashes);
 
         nodes.Choose(Harm.None);
         await nodes.UntilAsync(async _ => (await nodes.RunAsync("entities", "retry", Catalog.Name, Id)).ExitCode == 0);
@@ -111,21 +112,16 @@ public sealed class CrashProcessTests
         public Task UntilDoneAsync(Func<EntityClient, Task> request) => UntilAsync(async entities =>
             await Record.ExceptionAsync(() => request(entities)) is null or EntityException { Failure: EntityFailure.SetAside });
 
-        public Task UntilAsync(Func<EntityClient, Task<bool>> condition) => Eventually.HoldsAsync(
-            async () =>
+        /// <summary>Each crash begins a new wait, since a busy machine needs many seconds for each start.</summary>
+        public async Task UntilAsync(Func<EntityClient, Task<bool>> condition)
+        {
+            for (bool holds = false; !holds;)
             {
-                await StartMissingAsync();
-                try
-                {
-                    await using ActorPhysicsClient client = await _files.ConnectAsync();
-                    return await condition(EntityClient.Remote(client).WithTimeout(TimeSpan.FromSeconds(3)));
-                }
-                catch (Exception fault) when (fault is RequestException or ClusterUnreachableException)
-                {
-                    return false;
-                }
-            },
-            () => $"after {Crashes} crashes:\n{string.Join('\n', _processes.Select(each => each?.Text))}");
+                int before = Crashes;
+                await Eventually.HoldsAsync(async () => (holds = await TryAsync(condition)) || Crashes > before, Describe);
+                Assert.True(Crashes <= 2 * MostCrashes, Describe());
+            }
+        }
 
         public async Task KillAsync()
         {
@@ -141,6 +137,22 @@ public sealed class CrashProcessTests
         {
             await KillAsync();
             await _files.DisposeAsync();
+        }
+
+        private string Describe() => $"after {Crashes} crashes:\n{string.Join('\n', _processes.Select(each => each?.Text))}";
+
+        private async Task<bool> TryAsync(Func<EntityClient, Task<bool>> condition)
+        {
+            await StartMissingAsync();
+            try
+            {
+                await using ActorPhysicsClient client = await _files.ConnectAsync();
+                return await condition(EntityClient.Remote(client).WithTimeout(TimeSpan.FromSeconds(3)));
+            }
+            catch (Exception fault) when (fault is RequestException or ClusterUnreachableException)
+            {
+                return false;
+            }
         }
 
         private async Task StartMissingAsync()
