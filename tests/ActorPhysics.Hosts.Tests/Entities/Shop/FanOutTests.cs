@@ -36,7 +36,7 @@ public sealed class FanOutTests
         for (int arrived = 0; arrived < lists * readers;)
         {
             int before = arrived;
-            await HostCluster.UntilAsync(async () => (arrived = await CountAsync("reader")) >= Math.Min(before + 500, lists * readers));
+            await HostCluster.UntilAsync(async () => (arrived = await CountAsync("reader")) >= Math.Min(before + 5000, lists * readers));
         }
 
         Assert.Equal(Enumerable.Repeat(lists, readers), await CountsAsync("reader"));
