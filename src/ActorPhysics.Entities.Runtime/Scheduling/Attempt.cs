@@ -93,7 +93,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     public FailedAttempts? Failures => view.FailuresOf(Item);
 
     /// <summary>Whether a failure gives the item up.</summary>
-    public bool IsLast => Item.IsAtMostOnce || Item.Attempts + 1 >= policy.MostAttempts;
+    public bool IsLast => Item.IsAtMostOnce || (Item.Attempts + 1 >= policy.MostAttempts && !StepItems.IsReturnedStart(Item.Call.Message));
 
     /// <summary>Whether this is a call that gets one attempt at most, and may have had it.</summary>
     public bool WouldBeSecond => Item.IsAtMostOnce

@@ -80,7 +80,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         }
     }
 
-    private static AttemptResult ResultOf(Attempt attempt, CallReply reply)
+    public static AttemptResult ResultOf(Attempt attempt, CallReply reply)
     {
         OwedItem item = attempt.Item;
         switch (reply.Kind)
@@ -97,7 +97,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 return AttemptResult.Postponed(SettlementKind.Early);
             case ReplyKind.TooEarly:
                 return AttemptResult.Postponed() with { RetryAfter = TimeSpan.FromMilliseconds(item.Call.NotBefore - reply.Time) };
-            case ReplyKind.TooOld when attempt.IsFirst:
+            case ReplyKind.TooOld when attempt.IsFirst || StepItems.IsReturnedStart(item.Call.Message):
                 return SentAt(AttemptResult.Postponed(), reply.Time);
             case ReplyKind.TooOld:
                 return GiveUpInDoubt(item, InDoubt);

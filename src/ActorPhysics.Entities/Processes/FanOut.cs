@@ -82,6 +82,24 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
         Start(item, await ReadRequestAsync(item.Index).ConfigureAwait(true));
     }
 
+    /// <summary>
+    /// The shard may have returned the item's start, and the end is then that of an undone child. So a parent that was put back sends it to
+    /// itself, behind that answer.
+    /// </summary>
+    /// <returns>False if the end has been through that lane since the item's start and the last put-back, or need not.</returns>
+    public bool TryRequeueEnd(RunningItem item, Message end)
+    {
+        StepSignal signal = StepSignal.In(end);
+        StepSignal requeued = signal with { Nonce = item.Nonce, PutBacks = context.Source.Restores.PutBacks };
+        if (requeued.PutBacks == 0 || requeued == signal)
+        {
+            return false;
+        }
+
+        sends.AddAsNew(new Send { Entity = sends.Self, Message = requeued.ToMessage(StepSignal.Ended, end.Context, end.Answer) });
+        return true;
+    }
+
     /// <param name="end">The answer of a call, or the news of a child's end or refusal.</param>
     public async ValueTask HoldAsync(RunningItem item, Message end)
     {

@@ -81,6 +81,11 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
             return row.Phase == FanOutPhase.Open && row.Started < row.Count;
         }
 
+        if (message.Name == StepSignal.Ended && fanOut.TryRequeueEnd(item, message))
+        {
+            return true;
+        }
+
         await fanOut.HoldAsync(item, message).ConfigureAwait(true);
         if (row.Phase == FanOutPhase.Open && (fanOut.HasAllAnswers || (isFailure && row.StopsOnFailure)))
         {
@@ -135,7 +140,7 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
 
     private async ValueTask OnStartedAsync(StepSignal signal)
     {
-        if (message.Answer.Failure == StepItems.TakenIdFailure)
+        if (StepItems.IsReturnedStart(message))
         {
             await OnIdTakenAsync(signal.Tag).ConfigureAwait(true);
         }
@@ -172,8 +177,8 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
             return;
         }
 
-        // A failure is tried again, and a refusal is not.
-        if (context.Source.Restores.WasPutBack && State is { Step: not null, HasEnded: false })
+        // A failure is tried again, and a refusal is not. An end that the parent has sent to itself must not hold up its lane.
+        if (context.Source.Restores.WasPutBack && signal.PutBacks == 0 && State is { Step: not null, HasEnded: false })
         {
             throw new InvalidOperationException("The parent was put back, and has not come to the step of this child again.");
         }

@@ -10,8 +10,15 @@ namespace ActorPhysics.Entities.Processes;
 /// <param name="IsRepeat">The child may have told its end before.</param>
 /// <param name="Awaited">The tags of the requests that a put-back has brought along.</param>
 /// <param name="HasGivenId">In a start: the step has named the child, so other starts may have had the same id.</param>
+/// <param name="PutBacks">In an end that the parent has sent to itself: how often it had been put back. The nonce is then that of the item.</param>
 internal sealed record StepSignal(
-    ulong Tag = 0, string? Parent = null, ulong Nonce = 0, bool IsRepeat = false, ulong[]? Awaited = null, bool HasGivenId = false)
+    ulong Tag = 0,
+    string? Parent = null,
+    ulong Nonce = 0,
+    bool IsRepeat = false,
+    ulong[]? Awaited = null,
+    bool HasGivenId = false,
+    uint PutBacks = 0)
 {
     // To a child. The start is a question, whose one part is the request.
     public const string Start = StepItems.StartMessage;

@@ -45,6 +45,11 @@ internal sealed class Printery
     /// <summary>The name of the messages that become dead letters without being handled.</summary>
     public string? GivesUp { get; set; }
 
+    /// <summary>The messages that wait at the head of their lanes, as if their delivery were slow.</summary>
+    public Predicate<Message> Delays { get; set; } = _ => false;
+
+    public IEnumerable<Attempt> Delayed => _deliveries.Where(attempt => Delays(attempt.Item.Call.Message));
+
     public int LargestCommitBytes { get; set; }
 
     public EntityTables Tables => Shard.Machine.Tables;
@@ -173,6 +178,11 @@ internal sealed class Printery
 
     private async Task<AttemptResult?> TryDeliverAsync(Attempt attempt)
     {
+        if (Delays(attempt.Item.Call.Message))
+        {
+            return null;
+        }
+
         if (attempt.Item.Call.Message.Name == GivesUp)
         {
             return AttemptResult.Dead("The method throws.");
@@ -208,7 +218,7 @@ internal sealed class Printery
     {
         EntityType type = _build.Find(call.Key.Span)!;
         EntityRow row = Tables.RowOf(call.Key.Span);
-        if (call.Message.Name is StepSignal.Start or StepSignal.Ended
+        if (call.Message.Name is StepSignal.Start or StepSignal.Started or StepSignal.Ended
             && Receipts.FirstReply(Tables, call.Key.Span, row, origin, out _) is { } first)
         {
             return first.Json;
@@ -219,7 +229,7 @@ internal sealed class Printery
             Flows = new FlowHost(Log),
             Source = new(Shard.State.MachineVersion, origin, id)
             {
-                Restores = new() { WasPutBack = PutBacksFeature.WasPutBack(Tables, call.Key.Span) },
+                Restores = new() { PutBacks = PutBacksFeature.CountOf(Tables, call.Key.Span) },
             },
             Cause = id is null ? HandlerCause.Client : HandlerCause.Message,
             WaitEnds = StepsFeature.Read(Tables, call.Key),

@@ -9,21 +9,24 @@ namespace ActorPhysics.Entities.Machine;
 /// <param name="RestoredAt">When the former cluster had ended at the latest, in Unix milliseconds; 0 if there was none.</param>
 /// <param name="IsOfLegacyBackup">Whether the shard had the ids of release 0.5.0 in its last restore.</param>
 /// <param name="Upgrade">Null unless the shard has risen from that release.</param>
-internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacyBackup, KeysUpgrade? Upgrade, bool WasPutBack)
+/// <param name="PutBacks">How often the entity was put back.</param>
+internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacyBackup, KeysUpgrade? Upgrade, uint PutBacks)
 {
+    public bool WasPutBack => PutBacks > 0;
+
     /// <summary>When the step after the entity's delay may have run before a put-back; null if it cannot have.</summary>
     public TimeRange? FirstRunOfDelay { get; private init; }
 
     public static RestoreHistory Read(EntityTables tables, ReadOnlySpan<byte> entity, int machineVersion, LogTime now)
     {
         Catalog catalog = tables.Catalog;
-        bool wasPutBack = PutBacksFeature.WasPutBack(tables, entity);
+        uint putBacks = PutBacksFeature.CountOf(tables, entity);
         var history = new RestoreHistory
         {
             // Handlers read it off the loop, and a merge changes the catalog's own.
             Upgrade = catalog.KeysUpgrade is { Time: > 0 } upgrade ? upgrade.Clone() : null,
-            WasPutBack = wasPutBack,
-            FirstRunOfDelay = wasPutBack ? TimerRows.Find(tables, entity, StepsFeature.DelayTimer)?.FirstRun : null,
+            PutBacks = putBacks,
+            FirstRunOfDelay = putBacks > 0 ? TimerRows.Find(tables, entity, StepsFeature.DelayTimer)?.FirstRun : null,
         };
         return catalog.RestoredClock == 0 ? history : history with
         {

@@ -24,7 +24,7 @@ internal static class ExportedRequests
         bool hasAll = true;
         int bytes = 0;
         IEnumerable<OwedItem> awaited = OwedListing.ReadPendingOf(tables, entity).Where(item => IsAwaited(tables, entity, item));
-        foreach (OwedItem item in awaited.OrderBy(item => item.Number))
+        foreach (OwedItem item in awaited.OrderBy(item => !StepItems.IsReturnedStart(item.Call.Message)).ThenBy(item => item.Number))
         {
             if (item is not ({ Call.AnswerToken: not 0, Gather: 0 } or { Call.Message: { Answer: not null } or { Parts.Count: > 0 } }))
             {

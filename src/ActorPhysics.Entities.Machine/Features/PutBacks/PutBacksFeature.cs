@@ -17,7 +17,9 @@ internal sealed class PutBacksFeature : Feature
     /// <summary>Names the entity's last put-back, whether it is committed or not; 0 if it has none, or was deleted since.</summary>
     public static ulong TokenOf(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.Token ?? 0;
 
-    public static bool WasPutBack(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity) is { Count: > 0 };
+    public static uint CountOf(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.Count ?? 0;
+
+    public static bool WasPutBack(EntityTables tables, ReadOnlySpan<byte> entity) => CountOf(tables, entity) > 0;
 
     /// <summary>A timer that fires again leads to answers with the same ids. The state that was put back has not had those.</summary>
     public static void RenewReceipt(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)

@@ -70,6 +70,12 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
             return false;
         }
 
+        if (write.Context.MachineVersion >= EntityRequests.OrderedEndsVersion)
+        {
+            // With the note of an earlier answer, this one would get a lane of its own.
+            StepsFeature.Forget(Tables, write.Entity, item);
+        }
+
         // The parent has receipts for the answers from before each put-back.
         item.Id = EffectIds.Derive(item.Id, $"returned at {Tables.Tick(write.Context.Time)}");
         HeldCalls.RaiseDoubt(item, KeyDoubt.Order);

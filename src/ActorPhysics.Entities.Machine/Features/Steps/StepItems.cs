@@ -38,6 +38,9 @@ internal static class StepItems
 
     public static bool IsMap(string name) => name is Main or Requests or Children;
 
+    /// <summary>Its item must not take an end before the parent has handled this answer, so nothing in the parent's lane may pass it.</summary>
+    public static bool IsReturnedStart(Message? message) => message is { StepTag: not 0, Answer.Failure: TakenIdFailure };
+
     /// <summary>An item is JSON, so that it can be exported.</summary>
     public static ByteString Encode(IMessage row) => ByteString.CopyFromUtf8($"\"{row.ToByteString().ToBase64()}\"");
 
