@@ -100,7 +100,8 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
         }
     }
 
-    private static ServiceAnswer Gone() => new() { Failure = "The child was deleted, was erased or has expired, so it has no result." };
+    private static ServiceAnswer Gone() =>
+        new() { Failure = "The child has no result. It was deleted, was erased or has expired, or an operator has dropped its start." };
 
     private void Tell(string parent, Message message) => sends.Add(new Send { Entity = ByteString.CopyFromUtf8(parent), Message = message });
 }

@@ -183,7 +183,9 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
             throw new InvalidOperationException("The parent was put back, and has not come to the step of this child again.");
         }
 
-        throw new RefusedException("The parent no longer knows this child, and has not got its result. It was deleted, erased or put back.");
+        throw new RefusedException(
+            "The parent no longer knows this child, and has not got its result. It was deleted, erased or put back. "
+            + "Check whether the child's work must be undone, and then drop this letter.");
     }
 
     private async ValueTask OnNextAsync(StepSignal signal)

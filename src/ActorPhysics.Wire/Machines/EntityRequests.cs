@@ -81,8 +81,8 @@ internal static class EntityRequests
     /// <summary>From this version on, a shard returns the start of a child whose id an undone one has taken.</summary>
     public const int TakenChildIdsVersion = 18;
 
-    /// <summary>From this version on, a parent that was put back takes the ends of its children only after the starts that were returned.</summary>
-    public const int OrderedEndsVersion = 19;
+    /// <summary>From this version on, a shard notices a request in the place of another one, and a returned start keeps its lane.</summary>
+    public const int ShiftedPlacesVersion = 19;
 
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";

@@ -2,7 +2,7 @@ using ActorPhysics.Entities.Processes;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;
 
-internal sealed record Print(string Text) : IRequest<string>;
+internal sealed record Print(string Text, DateTimeOffset? Stamp = null) : IRequest<string>;
 
 internal sealed record Bind(string Text) : IRequest<string>, IHasSubject
 {
@@ -25,6 +25,12 @@ internal sealed class BookState : ProcessState
     public bool IsWithdrawn { get; set; }
 
     public bool SkipsTurn { get; set; }
+
+    /// <summary>How many of the texts get no turn.</summary>
+    public int Omitted { get; set; }
+
+    /// <summary>Whether each request of a turn holds the time.</summary>
+    public bool IsStamped { get; set; }
 
     public List<string> Seen { get; set; } = [];
 }
@@ -67,6 +73,10 @@ internal sealed class Book : EarlierBook
         {
             "withdraw" => () => State.IsWithdrawn = true,
             "skip a turn" => () => State.SkipsTurn = true,
+            "skip no turn" => () => State.SkipsTurn = false,
+            "omit" => () => State.Omitted = 1,
+            "omit none" => () => State.Omitted = 0,
+            "stamp" => () => State.IsStamped = true,
             "clear" => Pages.Clear,
             "set" => () => Pages.Set(0, new Print("other")),
             "delete" => Delete,
@@ -88,7 +98,7 @@ internal sealed class Book : EarlierBook
             "subjects" => CallAll("press", State.Texts.Select(text => new Bind(text)), then: Bound, atOnce: atOnce),
             "listed calls" => CallAll("press", Pages, then: Done, each: Keep, atOnce),
             "later children" => After(TimeSpan.FromHours(1), then: Spread),
-            "children in turn" => After(TimeSpan.FromHours(1), then: Begin),
+            "children in turn" or "calls in turn" => After(TimeSpan.FromHours(1), then: Begin),
             "named child" => Run<Sheet>("one", prints[0], then: GotOne),
             "children" => RunAll<Sheet>(prints, then: GotAll, atOnce: atOnce),
             _ => RunAll<Sheet>(Pages, then: Done, each: Keep, atOnce),
@@ -99,14 +109,17 @@ internal sealed class Book : EarlierBook
 
     private Step Spread() => RunAll<Sheet>(State.Texts.Select(text => new Print(text)), then: GotAll);
 
-    private Step Begin() => State.SkipsTurn ? RunAll<Sheet>(Array.Empty<Print>(), then: GotTurn) : TakeTurn();
+    private Step Begin() => State.SkipsTurn ? Turn([]) : TakeTurn();
 
-    private Step TakeTurn() => RunAll<Sheet>([new Print(State.Texts[State.Seen.Count])], then: GotTurn);
+    private Step TakeTurn() => Turn([new Print(State.Texts[State.Omitted + State.Seen.Count], State.IsStamped ? Now : null)]);
+
+    private Step Turn(Print[] prints) =>
+        State.Order.Way == "calls in turn" ? CallAll("press", prints, then: GotTurn) : RunAll<Sheet>(prints, then: GotTurn);
 
     private Step GotTurn(Answers<Print, string> answers)
     {
         State.Seen.AddRange(answers.Select(TextOf));
-        return State.Seen.Count < State.Texts.Length ? TakeTurn() : GoTo(Done);
+        return State.Omitted + State.Seen.Count < State.Texts.Length ? TakeTurn() : GoTo(Done);
     }
 
     private void Keep(Answer<Print, string> answer)

@@ -103,11 +103,14 @@ public sealed class ReturnedStartTests
     {
         await ReturnStartAsync();
         Action putBack = _shop.Export(withTimers: true);
-        putBack();
-        await _shop.DeliverAsync();
+        for (int time = 0; time < 2; time++)
+        {
+            putBack();
+            await _shop.DeliverAsync();
+        }
 
         OwedItem[] returned = [.. OwedListing.ReadAll(_shop.Tables).Where(item => StepItems.IsReturnedStart(item.Call.Message))];
-        Assert.Equal([false, false], returned.Select(item => item.IsUnordered));
+        Assert.Equal([false, false, false], returned.Select(item => item.IsUnordered));
     }
 
     /// <summary>Without the skipped turn, "b" is started where "a" was. The parent has not handled that start's return afterwards.</summary>

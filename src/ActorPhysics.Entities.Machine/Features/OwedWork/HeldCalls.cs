@@ -49,7 +49,7 @@ internal static class HeldCalls
             IsUnordered = call.IsUnordered,
             HeadStartMs = context.MachineVersion >= EntityRequests.PutBackMarksVersion ? call.HeadStartMs & HeadStart.PutBackMark : 0,
         };
-        var hold = new Settlement { Reason = DeadLetters.Describe(call, ReasonOf(call)), IsInDoubt = true };
+        var hold = new Settlement { Reason = DeadLetters.Describe(call, ReasonOf(call, context.MachineVersion)), IsInDoubt = true };
         DeadLetters.Add(tables, entity, letter, hold, context.Time);
     }
 
@@ -176,7 +176,7 @@ internal static class HeldCalls
     }
 
     // The texts are replicated state, so they cannot change.
-    private static string ReasonOf(OwedItem item)
+    private static string ReasonOf(OwedItem item, int machineVersion)
     {
         string origin = HeadStart.DoubtOf(item.HeadStartMs) switch
         {
@@ -186,8 +186,10 @@ internal static class HeldCalls
             _ => "work from before the upgrade from 0.5.0",
         };
         string risk = item.Queue == OwedQueues.Messages ? "been handled before the put-back" : "had another idempotency key";
-        return $"Held: it repeats {origin}, and may have {risk}. "
-            + "Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
+        bool mayBeInherited = machineVersion >= EntityRequests.ShiftedPlacesVersion
+            && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
+        string doubt = mayBeInherited ? $"or follows from a request in doubt. It may be new, or may have {risk}" : $"and may have {risk}";
+        return $"Held: it repeats {origin}, {doubt}. Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
     }
 
     private static string Describe(UndoneRequest request) =>

@@ -36,7 +36,7 @@ internal static class Sends
         }
 
         OwedItem item = UnrecordedItemOf(context, sender, send, ids);
-        if (ids.StepRequests?.TryReturnStart(item) == true)
+        if (ids.StepRequests?.TryReturnStart(send, item) == true)
         {
             return;
         }

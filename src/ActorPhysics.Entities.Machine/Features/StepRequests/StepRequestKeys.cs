@@ -7,7 +7,7 @@ namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
 /// A request has a <see cref="StepRequest"/> under the hash of its id, and a second row under the hash of its label and its clock. That one holds
-/// the id of a call, and is empty for a message.
+/// the id of a call, and is empty for a message. A request without a subject has a third row like it, which is empty, under its content.
 /// </summary>
 internal static class StepRequestKeys
 {

@@ -1,6 +1,5 @@
 using System.IO.Hashing;
 using System.Text;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -13,7 +12,7 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
 {
-    private readonly PutBackRow? _putBack = PutBacksFeature.Find(write.Tables, write.Entity);
+    private readonly UndoneRequests? _undone = PutBacksFeature.Find(write.Tables, write.Entity) is { } row ? new UndoneRequests(write, row) : null;
 
     private EntityTables Tables => write.Tables;
 
@@ -39,11 +38,8 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
             return;
         }
 
-        if (_putBack is not null)
-        {
-            Compare(send, item, _putBack);
-        }
-
+        ulong content = ContentOf(send);
+        StepRequest? repeated = _undone is null ? null : Compare(send, item, content, _undone);
         var request = new StepRequest
         {
             Label = LabelOf(send, send.Subject),
@@ -51,26 +47,33 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
             FirstTime = item.FirstRun?.From ?? item.Since,
             Doubt = (ulong)HeadStart.DoubtOf(item.HeadStartMs),
             Repeats = item.Repeats,
+            Content = content,
+            FirstClock = repeated is null || content == 0 ? 0 : UndoneRequests.FirstClockOf(repeated),
+            IsContested = repeated is { IsContested: true },
         };
         Tables.Put(StepRequestKeys.ById(write.Entity, item.Id), request);
         Tables.Store.Put(StepRequestKeys.ByLabel(write.Entity, request.Label, request.Clock), send.HasEntity ? [] : item.Id.Span);
+        if (content != 0)
+        {
+            Tables.Store.Put(StepRequestKeys.ByLabel(write.Entity, content, request.Clock), []);
+        }
     }
 
     /// <summary>
-    /// Answers the start of a child in place of <see cref="Add"/>, if another request was taken to repeat the one with its id. A new id for the
-    /// start alone would still reach the undone child. The answer passes its doubt on to the parent's next start.
+    /// Answers the start of a child in place of <see cref="Add"/>, if its id is taken. A new id for the start alone would still reach the undone
+    /// child. The answer passes its doubt on to the parent's next start.
     /// </summary>
-    public bool TryReturnStart(OwedItem item)
+    public bool TryReturnStart(Send send, OwedItem item)
     {
-        if (_putBack is null || write.Context.MachineVersion < EntityRequests.TakenChildIdsVersion
+        if (_undone is null || write.Context.MachineVersion < EntityRequests.TakenChildIdsVersion
             || item.Call.Message.Name != StepItems.StartMessage
             || Tables.Find(StepRequestKeys.ById(write.Entity, item.Id), StepRequest.Parser) is not { } earlier
-            || Tables.Store.TryGet(StepRequestKeys.ByLabel(write.Entity, earlier.Label, earlier.Clock), out _))
+            || !IsTaken(item.Id, earlier, ContentOf(send), _undone))
         {
             return false;
         }
 
-        if (write.Context.MachineVersion >= EntityRequests.OrderedEndsVersion)
+        if (write.Context.MachineVersion >= EntityRequests.ShiftedPlacesVersion)
         {
             // With the note of an earlier answer, this one would get a lane of its own.
             StepsFeature.Forget(Tables, write.Entity, item);
@@ -90,9 +93,6 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
         HeldCalls.RaiseDoubt(item, KeyDoubt.Order);
     }
 
-    private static UndoneRequest UndoneAt(ulong clock, ReadOnlySpan<byte> id) =>
-        new() { Time = clock >> StreamRequests.ClockCounterBits, Id = ByteString.CopyFrom(id) };
-
     /// <summary>The id of a child follows from that of its start, so only its type counts.</summary>
     private static ulong LabelOf(Send send, string subject)
     {
@@ -102,59 +102,78 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
         return XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{Sends.QueueOf(send)}\0{target}\0{subject}"));
     }
 
-    private void Compare(Send send, OwedItem item, PutBackRow putBack)
+    /// <summary>0 if the request has a subject, which says what it is.</summary>
+    private ulong ContentOf(Send send)
+    {
+        if (send.Subject.Length > 0 || write.Context.MachineVersion < EntityRequests.ShiftedPlacesVersion)
+        {
+            return 0;
+        }
+
+        Message request = send.Message is { Name: StepItems.StartMessage, Parts: [var part, ..] } ? part : send.Message;
+        return XxHash64.HashToUInt64(request.Json.Span, (long)LabelOf(send, subject: ""));
+    }
+
+    /// <summary>Whether the id may stand for other work: another request was taken for its repeat, or this one has come by another path.</summary>
+    private bool IsTaken(ByteString id, StepRequest earlier, ulong content, UndoneRequests undone)
+    {
+        if (!Tables.Store.TryGet(StepRequestKeys.ByLabel(write.Entity, earlier.Label, earlier.Clock), out _))
+        {
+            return true;
+        }
+
+        if (!undone.HasShifted(earlier, content))
+        {
+            return false;
+        }
+
+        // After a further put-back, the rows that have shown the shift are gone.
+        earlier.IsContested = true;
+        Tables.Put(StepRequestKeys.ById(write.Entity, id), earlier);
+        return true;
+    }
+
+    /// <returns>The record of the request that the item repeats under the same id, if any.</returns>
+    private StepRequest? Compare(Send send, OwedItem item, ulong content, UndoneRequests undone)
     {
         while (Tables.Find(StepRequestKeys.ById(write.Entity, item.Id), StepRequest.Parser) is { } earlier)
         {
-            byte[] key = StepRequestKeys.ByLabel(write.Entity, earlier.Label, earlier.Clock);
-            if (Tables.Store.TryGet(key, out _))
+            if (!IsTaken(item.Id, earlier, content, undone))
             {
-                Tables.Store.Delete(key);
+                Tables.Store.Delete(StepRequestKeys.ByLabel(write.Entity, earlier.Label, earlier.Clock));
+                if (earlier.Content != 0)
+                {
+                    Tables.Store.Delete(StepRequestKeys.ByLabel(write.Entity, earlier.Content, earlier.Clock));
+                }
+
                 FirstRuns.Include(item, earlier.FirstTime);
                 item.Repeats = earlier.Repeats;
                 HeldCalls.RaiseDoubt(item, (KeyDoubt)earlier.Doubt);
-                return;
+                return earlier;
             }
 
-            // Another request was taken for its repeat, so this may be different work. If an operator says so, no receiver must know its id.
-            HoldAsRepeat(item, UndoneAt(earlier.Clock, send.HasEntity ? [] : item.Id.Span));
+            // If an operator says that this is different work, no receiver must know its id.
+            HoldAsRepeat(item, UndoneRequests.At(earlier.Clock, send.HasEntity ? [] : item.Id.Span));
             item.Id = EffectIds.Derive(item.Id, "other work");
         }
 
-        CompareLabel(send, item, putBack);
+        CompareLabel(send, item, content, undone);
+        return null;
     }
 
-    private void CompareLabel(Send send, OwedItem item, PutBackRow putBack)
+    private void CompareLabel(Send send, OwedItem item, ulong content, UndoneRequests all)
     {
         // The subject may have been added since. Without one, nothing says that a client's request is about the same thing.
-        UndoneRequest? sameSubject = send.Subject.Length > 0 ? TakeUndone(LabelOf(send, send.Subject), putBack) : null;
-        UndoneRequest? sameType = sameSubject ?? TakeUndone(LabelOf(send, subject: ""), putBack);
+        UndoneRequest? sameSubject = send.Subject.Length > 0 ? all.Take(LabelOf(send, send.Subject)) : null;
+        UndoneRequest? sameType = sameSubject ?? all.Take(LabelOf(send, subject: ""), content);
         if ((isOfClient ? sameSubject : sameType) is { } undone)
         {
             HoldAsRepeat(item, undone);
         }
-        else if (!isOfClient && putBack.UnrecordedSteps is { } steps)
+        else if (!isOfClient && all.UnrecordedSteps is { } steps)
         {
             FirstRuns.Include(item, steps.Since);
             HeldCalls.RaiseDoubt(item, steps.IsInDoubt ? KeyDoubt.Release : KeyDoubt.None);
         }
-    }
-
-    /// <summary>Removes the row of the first undone request with this label, and returns it; null if none is left.</summary>
-    private UndoneRequest? TakeUndone(ulong label, PutBackRow putBack)
-    {
-        foreach (ClockRange range in StepRequestsFeature.RangesOf(putBack))
-        {
-            StoreCursor row = Tables.Store.Scan(
-                StepRequestKeys.ByLabel(write.Entity, label, range.From), StepRequestKeys.ByLabel(write.Entity, label, range.To));
-            if (row.MoveNext())
-            {
-                UndoneRequest undone = UndoneAt(StepRequestKeys.ClockOf(row.Key, row.Value), row.Value);
-                Tables.Store.Delete(row.Key.ToArray());
-                return undone;
-            }
-        }
-
-        return null;
     }
 }
