@@ -1,6 +1,5 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;
 
