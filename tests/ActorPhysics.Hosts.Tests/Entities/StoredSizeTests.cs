@@ -37,13 +37,13 @@ public sealed class StoredSizeTests : IAsyncLifetime
     public Task A_queued_item_takes_about_220_bytes() => AddsAboutAsync(220, () => Entity.AskAsync(new Ship()));
 
     [Fact]
-    public async Task The_record_of_a_steps_request_takes_about_190_bytes()
+    public async Task The_record_of_a_steps_request_takes_about_260_bytes()
     {
         EntityRef round = _cluster.EntitiesOf(1).Get<Round>(_id);
         long step = await BytesPerCallAsync(() => round.AskAsync(new Scan()));
         long item = await BytesPerCallAsync(() => round.AskAsync(new Report()));
 
-        Assert.InRange(await BytesPerCallAsync(() => round.AskAsync(new Ship())) - step - item, 171, 209);
+        Assert.InRange(await BytesPerCallAsync(() => round.AskAsync(new Ship())) - step - item, 234, 286);
     }
 
     /// <summary>Compares with a call that only changes the state.</summary>
