@@ -37,13 +37,13 @@ internal sealed class Report(Database database, string folder) : IAsyncDisposabl
         : sql.ExecuteAsync($"delete from names where id = {happened.Id}");
 
     /// <summary>Runs a projection until it has caught up, and throws if it fails first.</summary>
-    public static async Task CatchUpAsync(EntityClient entities, SqlProjection<Renamed> projection)
+    public static async Task CatchUpAsync(EntityClient entities, SqlProjection<Renamed> projection, string name = "names")
     {
         EntityEvents<Renamed> events = entities.Events<Renamed>("customer");
         using var done = new CancellationTokenSource();
-        Task running = events.ProjectAsync("names", projection, done.Token);
+        Task running = events.ProjectAsync(name, projection, done.Token);
         await HostCluster.UntilAsync(
-            async () => running.IsCompleted || !await new Projector<Renamed>(events, "names", projection).IsBehindAsync(default));
+            async () => running.IsCompleted || !await new Projector<Renamed>(events, name, projection).IsBehindAsync(default));
         await done.CancelAsync();
         await running.ContinueWith(ended => ended.IsCanceled ? Task.CompletedTask : ended, TaskScheduler.Default).Unwrap();
     }

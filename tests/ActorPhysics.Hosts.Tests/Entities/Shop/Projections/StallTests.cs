@@ -27,23 +27,25 @@ public sealed class StallTests
         await RenameAsync(entities, "a=x", "b=y", "b=too long", "c=z");
         SqlProjection<Renamed> projection = report.Names("constraint is_short check (length(name) = 1)");
 
-        await FailThriceAsync<DbException>(() => entities.Events<Renamed>("customer").ProjectAsync("names", projection));
+        // The gauges belong to the process, so they also show the projections that other tests have left stalled.
+        string name = $"measured-{database}";
+        await FailThriceAsync<DbException>(() => entities.Events<Renamed>("customer").ProjectAsync(name, projection));
 
-        const string Stall = @"the projection 'names' of 'customer' has stalled \d+ s behind at event 2 of 'b' \(.*Renamed\): .*is_short";
+        string stall = $@"the projection '{name}' of 'customer' has stalled \d+ s behind at event 2 of 'b' \(.*Renamed\): .*is_short";
         Assert.Equal("a=x b=y", await report.ReadAsync());
-        Assert.Matches(Stall, await StallsAsync(cluster));
-        Assert.Matches($"Consumer stalled\\s+Evidence: {Stall}", (await cluster.RunAsync("diagnose")).Output);
-        Assert.Contains($"stuck_event customer names projection {typeof(Renamed).FullName} {database}Exception 2", Measure());
-        Assert.Contains("stalled customer names projection 1", Measure());
+        Assert.Matches(stall, await StallsAsync(cluster));
+        Assert.Matches($"Consumer stalled\\s+Evidence: {stall}", (await cluster.RunAsync("diagnose")).Output);
+        Assert.Contains($"stuck_event customer {name} projection {typeof(Renamed).FullName} {database}Exception 2", Measure());
+        Assert.Contains($"stalled customer {name} projection 1", Measure());
         Assert.EndsWith("s behind", await cluster.OnCoreAsync(1, core => core.Entities!.FindStalls(showsData: false).Single().Description));
 
-        Assert.Equal(1, (await cluster.RunAsync("entities", "skip-event", "customer", "names", "b", "1")).ExitCode);
-        await cluster.SucceedsAsync("entities", "skip-event", "customer", "names", "b", "2");
-        await Report.CatchUpAsync(entities, projection);
+        Assert.Equal(1, (await cluster.RunAsync("entities", "skip-event", "customer", name, "b", "1")).ExitCode);
+        await cluster.SucceedsAsync("entities", "skip-event", "customer", name, "b", "2");
+        await Report.CatchUpAsync(entities, projection, name);
         Assert.Equal("a=x b=y c=z", await report.ReadAsync());
         await HostCluster.UntilAsync(async () => await StallsAsync(cluster) == "");
 
-        await Report.CatchUpAsync(entities, report.Names(version: 2));
+        await Report.CatchUpAsync(entities, report.Names(version: 2), name);
         Assert.Equal("a=x b=too long c=z", await report.ReadAsync());
     }
 
