@@ -59,7 +59,9 @@ public sealed class ShiftedPlaceTests
         // This one is cut short, so the first request is recorded after the second.
         putBack();
         _shop.Delays = message => message.Answer is not null;
-        await _shop.AnswerAllAsync();
+        await PassAnHourAsync();
+        Assert.Empty(_shop.Book.Seen);
+        Assert.NotEmpty(_shop.Delayed);
         _shop.Delays = _ => false;
         await RepeatAsync(putBack);
 
