@@ -97,6 +97,7 @@ internal sealed class Book : EarlierBook
             "calls" => CallAll("press", prints, then: GotAll, atOnce: atOnce),
             "subjects" => CallAll("press", State.Texts.Select(text => new Bind(text)), then: Bound, atOnce: atOnce),
             "listed calls" => CallAll("press", Pages, then: Done, each: Keep, atOnce),
+            "later call" => After(TimeSpan.FromHours(1), then: CallOne),
             "later children" => After(TimeSpan.FromHours(1), then: Spread),
             "children in turn" or "calls in turn" => After(TimeSpan.FromHours(1), then: Begin),
             "named child" => Run<Sheet>("one", prints[0], then: GotOne),
@@ -106,6 +107,8 @@ internal sealed class Book : EarlierBook
         step = stops ? step.StopOnFailure() : step;
         return (cancels ? step.CancelOnLeave() : step).Or(When(IsWithdrawn, then: Withdrawn)).Or(After(TimeSpan.FromDays(days), then: Lapsed));
     }
+
+    private Step CallOne() => Call("press", new Print(State.Texts[0]), then: GotOne);
 
     private Step Spread() => RunAll<Sheet>(State.Texts.Select(text => new Print(text)), then: GotAll);
 

@@ -218,7 +218,7 @@ internal sealed class Printery
     {
         EntityType type = _build.Find(call.Key.Span)!;
         EntityRow row = Tables.RowOf(call.Key.Span);
-        if (call.Message.Name is StepSignal.Start or StepSignal.Started or StepSignal.Ended
+        if (call.Message is { Name: StepSignal.Start } or { Answer: not null }
             && Receipts.FirstReply(Tables, call.Key.Span, row, origin, out _) is { } first)
         {
             return first.Json;

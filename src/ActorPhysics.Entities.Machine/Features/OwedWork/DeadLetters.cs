@@ -86,7 +86,7 @@ internal static class DeadLetters
             {
                 Drop(tables, EntityKeys.EntityOf(key), dead.Item);
             }
-            else
+            else if (!WorkUnderWay.IsUndone(tables, EntityKeys.EntityOf(key), dead))
             {
                 Requeue(tables, context, EntityKeys.EntityOf(key), dead, isForced: action != DeadLetterAction.Requeue);
             }

@@ -127,6 +127,21 @@ internal sealed class Lanes(EntityTables tables)
         tables.Queues.Count(item, -1);
     }
 
+    /// <summary>Stores a change of a pending item that has no bearing on its turn.</summary>
+    public void Replace(ReadOnlySpan<byte> key, OwedItem item)
+    {
+        LaneRow lane = Find(key)!;
+        if (lane.Head.Position == item.Position)
+        {
+            lane.Head = item;
+            tables.Put(key, lane);
+        }
+        else
+        {
+            tables.Put(OwedKeys.Item(key, item.Position), item);
+        }
+    }
+
     /// <summary>Stores a lane whose head has changed, to be attempted again from a time on unless it runs or is ending.</summary>
     public void Retry(ReadOnlySpan<byte> key, LaneRow lane, ulong time) => Move(key, lane, LaneState.Waiting, time);
 

@@ -102,7 +102,7 @@ internal static class Questions
             item.Call.AnswerToken = 0;
             DeadLetters.Add(tables, entity, item, end, context.Time);
         }
-        else if (end.Answer is { } reply && item.AfterErasure == 0 && context.MachineVersion >= EntityRequests.KeptStateVersion)
+        else if (end.Answer is { } reply && item is { AfterErasure: 0, IsUndone: false } && context.MachineVersion >= EntityRequests.KeptStateVersion)
         {
             reply.Entity = AskedBy(item);
             Message request = item.Call.Message;

@@ -143,6 +143,11 @@ internal static class Sends
     /// <summary>Queues the answer to a call or question for the entity that has made it.</summary>
     public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer)
     {
+        if (item.IsUndone)
+        {
+            return;
+        }
+
         OwedItem queued = AnswerItem(tables, context, entity, item, answer);
         queued.IsUnordered = StepsFeature.NoteEnd(tables, context, entity, item);
         tables.Lanes.Add(context, entity, queued);

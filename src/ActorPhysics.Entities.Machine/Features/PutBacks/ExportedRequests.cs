@@ -75,6 +75,14 @@ internal static class ExportedRequests
         }
     }
 
+    public static ByteString AnswerIdOf(OwedItem item) => item.Call.AnswerToken == 0 ? item.Id : EffectIds.OfAnswer(item.Id);
+
+    public static ByteString AnswerIdOf(AwaitedWork work, ByteString entity)
+    {
+        ByteString id = EffectIds.Adopt(work.Id, work.Owner, entity.Span);
+        return work.Send.WantsAnswer ? EffectIds.OfAnswer(id) : id;
+    }
+
     private static OwedItem ItemOf(in EntityWrite write, AwaitedWork work)
     {
         bool isToItself = work.Send.HasEntity && EffectIds.OwnerOf(work.Send.Entity.Span) == work.Owner;
@@ -102,8 +110,6 @@ internal static class ExportedRequests
         return [.. pending.Where(item => IsAwaited(tables, entity, item, isRevived)).Select(AnswerIdOf)];
     }
 
-    private static ByteString AnswerIdOf(OwedItem item) => item.Call.AnswerToken == 0 ? item.Id : EffectIds.OfAnswer(item.Id);
-
     /// <summary>A message that has been handled stays in its lane until its settlement.</summary>
     private static bool IsAwaited(EntityTables tables, ByteString entity, OwedItem item, bool isRevived = false)
     {
@@ -111,7 +117,7 @@ internal static class ExportedRequests
             ? !item.IsAnswered
             : item.Queue == OwedQueues.Messages && item.Call.Key == entity
                 && Receipts.Find(tables, entity.Span, EffectIds.ReceiptOf(item).Span) is not { Reply.Kind: ReplyKind.Done };
-        return comesBack && ErasedWork.MarkOf(tables, entity.Span, item) <= (isRevived ? ErasedWork.Answered : 0);
+        return comesBack && !item.IsUndone && ErasedWork.MarkOf(tables, entity.Span, item) <= (isRevived ? ErasedWork.Answered : 0);
     }
 
     private static AwaitedWork ToExported(ByteString entity, OwedItem item)

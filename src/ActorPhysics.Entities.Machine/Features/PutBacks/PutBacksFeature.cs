@@ -27,7 +27,16 @@ internal sealed class PutBacksFeature : Feature
         if (tables.Catalog.HasPutBacks && item is { Queue: OwedQueues.Messages, ClosedReceipts: 0, IsInherited: false }
             && entity.SequenceEqual(item.Call.Key.Span) && Find(tables, entity) is { } row)
         {
-            item.ClosedReceipts = unchecked(row.Count * ReceiptsPerPutBack);
+            uint renewed = unchecked(row.Count * ReceiptsPerPutBack);
+            item.ClosedReceipts = renewed;
+            if (row.NotesWorkUnderWay && WorkUnderWay.IsOfHandler(item))
+            {
+                item.ClosedReceipts = WorkUnderWay.FindClosedReceipts(row, item) ?? renewed;
+
+                // Its first sending came before the repeated work was ready for it.
+                bool wasIgnored = Receipts.Find(tables, entity, EffectIds.ReceiptOf(item).Span) is { HadNoEffect: true };
+                item.ClosedReceipts = wasIgnored ? renewed + (ReceiptsPerPutBack / 2) : item.ClosedReceipts;
+            }
         }
     }
 
@@ -104,8 +113,18 @@ internal sealed class PutBacksFeature : Feature
         }
 
         row.Count++;
+        WorkUnderWay.Note(write, back, row);
         Save(write.Tables, write.Entity, row);
         ExportedRequests.PutBack(write, back.Awaited);
+    }
+
+    public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
+    {
+        if (write.Tables.Catalog.HasPutBacks && outcome is { Origin.Receipt.Span: [(byte)'m', ..], Reply.Kind: ReplyKind.Done }
+            && WorkUnderWay.HasNoEffect(outcome) && Find(write.Tables, write.Entity) is { NotesWorkUnderWay: true })
+        {
+            Receipts.NoteNoEffect(write.Tables, write.Entity, outcome.Origin.Receipt.Span);
+        }
     }
 
     public override void OnDelete(in EntityWrite write)

@@ -92,6 +92,15 @@ internal static class Receipts
         }
     }
 
+    public static void NoteNoEffect(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> name)
+    {
+        if (Find(tables, entity, name) is { } receipt)
+        {
+            receipt.HadNoEffect = true;
+            tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, name), receipt);
+        }
+    }
+
     /// <summary>Stores an entity's row without the replies that nobody can ask for any more.</summary>
     public static void SaveRow(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row)
     {

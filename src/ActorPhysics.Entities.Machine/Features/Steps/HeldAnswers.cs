@@ -34,7 +34,11 @@ internal static class HeldAnswers
     /// <summary>Call when an item has left its lane, however it has ended.</summary>
     public static void ContinueAfter(EntityTables tables, in ApplyContext context, OwedItem item)
     {
-        if (item.UnsentAnswers is { } rest)
+        if (item is { IsUndone: true, UnsentAnswers: { } undone })
+        {
+            ItemRows.DropAll(tables, item.Call.Key.Span, new EntityRow { Collections = { undone.Map } });
+        }
+        else if (item.UnsentAnswers is { } rest)
         {
             item.UnsentAnswers = null;
             var ids = new OutcomeIds(context, cause: null, HeadStart.Of(tables, item, context.Time), item.FirstRun);

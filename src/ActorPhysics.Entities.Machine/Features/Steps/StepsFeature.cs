@@ -36,7 +36,7 @@ internal sealed class StepsFeature : Feature
         WaitEnds ends = Find(tables, entity.Span);
 
         // An answer that arrived under an earlier version has no note.
-        if (tables.Lanes.Find(OwedKeys.MessageLane(entity.Span, entity.Span))?.Head is { } head && IsAnswer(head)
+        if (tables.Lanes.Find(OwedKeys.MessageLane(entity.Span, entity.Span))?.Head is { IsUndone: false } head && IsAnswer(head)
             && ends.Answers.Count < MaxAnswers && NoteOf(ends, head) is null)
         {
             ends.Answers.Insert(0, new StepAnswer { Tag = head.Call.Message.StepTag, Time = head.Since });
@@ -60,7 +60,7 @@ internal sealed class StepsFeature : Feature
     /// <returns>Whether it had a note already. Later answers may then wait for its answer, which must not queue behind them.</returns>
     public static bool NoteEnd(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request)
     {
-        if (request.Call.Message is not { StepTag: not 0 } || context.MachineVersion < EntityRequests.KeptStateVersion
+        if (request is not { IsUndone: false, Call.Message.StepTag: not 0 } || context.MachineVersion < EntityRequests.KeptStateVersion
             || tables.Rows.ReadHead(entity).Version == 0)
         {
             return false;
@@ -82,7 +82,7 @@ internal sealed class StepsFeature : Feature
     /// <summary>Removes the note of an item that was handled or dropped.</summary>
     public static void Forget(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
     {
-        if (item.Call.Message is not { StepTag: not 0 })
+        if (item is not { IsUndone: false, Call.Message.StepTag: not 0 })
         {
             return;
         }
