@@ -31,7 +31,7 @@ internal sealed class PutBacksFeature : Feature
             item.ClosedReceipts = renewed;
             if (row.NotesWorkUnderWay && WorkUnderWay.IsOfHandler(item))
             {
-                item.ClosedReceipts = WorkUnderWay.FindClosedReceipts(row, item) ?? renewed;
+                item.ClosedReceipts = WorkUnderWay.FindClosedReceipts(tables, entity, row, item) ?? renewed;
 
                 // Its first sending came before the repeated work was ready for it.
                 bool wasIgnored = Receipts.Find(tables, entity, EffectIds.ReceiptOf(item).Span) is { HadNoEffect: true };

@@ -1,4 +1,4 @@
-using System.IO.Hashing;
+using System.Text;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -12,9 +12,6 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class WorkUnderWay
 {
-    // It decides replicated state, so it cannot change.
-    private const int MaxMessages = EntityRequests.MaxPageRows;
-
     private static readonly string StartedMessage = Questions.AnswerName(StepItems.StartMessage);
 
     /// <summary>Call before the line's requests are queued.</summary>
@@ -28,9 +25,13 @@ internal static class WorkUnderWay
         (EntityTables tables, ByteString entity) = (write.Tables, write.Key);
         OwedItem[] pending = [.. OwedListing.ReadPendingOf(tables, entity).Where(item => ComesBack(tables, entity, item))];
         row.NotesWorkUnderWay = true;
-        row.UnderWay.Clear();
-        row.UnderWay.Add(pending.Where(IsOfHandler).Take(MaxMessages)
-            .Select(static item => new MessageUnderWay { IdHash = HashOf(item), ClosedReceipts = item.ClosedReceipts }));
+        foreach (OwedItem item in pending.Where(IsOfHandler))
+        {
+            // It never expires, because the entity may be paused for days.
+            var note = new Receipt { Reply = new CallReply(), ClosedReceipts = item.ClosedReceipts };
+            tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity.Span, NameOfNote(row, item)), note);
+        }
+
         if (back.AsOf != 0)
         {
             MarkSteps(write, back, pending);
@@ -44,11 +45,8 @@ internal static class WorkUnderWay
         && outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count == 0;
 
     /// <summary>The count in the receipt of the item's first sending; null unless that was under way at the last put-back.</summary>
-    public static uint? FindClosedReceipts(PutBackRow row, OwedItem item)
-    {
-        ulong hash = HashOf(item);
-        return row.UnderWay.FirstOrDefault(each => each.IdHash == hash)?.ClosedReceipts;
-    }
+    public static uint? FindClosedReceipts(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, OwedItem item) =>
+        Receipts.Find(tables, entity, NameOfNote(row, item))?.ClosedReceipts;
 
     /// <summary>Whether the letter answers a step, and a put-back has undone the time in which it came and was given up.</summary>
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead) =>
@@ -56,7 +54,7 @@ internal static class WorkUnderWay
         && StepRequestsFeature.RangesOf(row).Any(range =>
             range.From <= dead.Item.Number && dead.GivenUpAt <= range.To >> StreamRequests.ClockCounterBits);
 
-    private static ulong HashOf(OwedItem item) => XxHash64.HashToUInt64(item.Id.Span);
+    private static byte[] NameOfNote(PutBackRow row, OwedItem item) => Encoding.UTF8.GetBytes($"u{EffectIds.Decode(item.Id)}#{row.Count}");
 
     /// <summary>A child runs on through a put-back, so its parent has other means for it.</summary>
     private static bool IsOfStep(OwedItem item) =>
