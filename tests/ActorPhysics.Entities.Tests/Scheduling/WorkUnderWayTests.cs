@@ -71,6 +71,32 @@ public sealed class WorkUnderWayTests
         Assert.Equal(3, _handled);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_answer_is_not_handled_beside_a_repeat_that_comes_days_later(bool wasQueued)
+    {
+        _shard.Paused = wasQueued ? PausedQueues.None : PausedQueues.None.With("cards", isPaused: true);
+        PutBack line = FireAfterExport(isCall: true);
+        _shard.Commit(Wallet, new Outcome { PutBack = line });
+        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
+        AnswerCalls();
+        HandleMessages(hasEffect: true);
+        Assert.Equal(1, _handled);
+        for (int minute = 0; minute < 2 * 24 * 60; minute++)
+        {
+            _shard.Wait(60_000);
+            _shard.Commit("shop/a", new Outcome());
+        }
+
+        _shard.Paused = PausedQueues.None;
+        Fire(isCall: true);
+        Assert.Single(_messages);
+        HandleMessages(hasEffect: true);
+
+        Assert.Equal(1, _handled);
+    }
+
     private PutBack FireAfterExport(bool isCall)
     {
         _shard.Commit(Wallet, Setting(Timer("top up", Start + 1000)));
@@ -83,6 +109,11 @@ public sealed class WorkUnderWayTests
     {
         _shard.Wait(1000);
         _shard.Handle(Assert.Single(PlanOthers()), Sending(isCall ? Call("cards") : Message(Wallet)));
+        AnswerCalls();
+    }
+
+    private void AnswerCalls()
+    {
         foreach (Attempt call in PlanOthers())
         {
             _shard.End(call, new AttemptResult(new Settlement { Answer = new ServiceAnswer() }, DeliveryOutcome.Delivered));

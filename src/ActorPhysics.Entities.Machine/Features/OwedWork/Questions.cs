@@ -34,6 +34,10 @@ internal static class Questions
         _ => new ServiceAnswer { Body = reply.Json },
     };
 
+    /// <summary>The id of the message that brings the answer to a pending call or question, alone or among others.</summary>
+    public static ByteString AnswerIdOf(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem request) =>
+        (request.Gather == 0 ? null : tables.Find(GatherKeyOf(entity, request.Gather), GatherRow.Parser)?.Item.Id) ?? EffectIds.OfAnswer(request.Id);
+
     /// <summary>What the sender of a single question gets.</summary>
     public static Message MessageOf(OwedItem question, ServiceAnswer answer)
     {

@@ -21,13 +21,16 @@ internal sealed class PutBacksFeature : Feature
 
     public static bool WasPutBack(EntityTables tables, ReadOnlySpan<byte> entity) => CountOf(tables, entity) > 0;
 
+    /// <summary>The count with which the receipts of the entity's own messages begin since its last put-back.</summary>
+    public static uint ClosedReceiptsOf(PutBackRow row) => unchecked(row.Count * ReceiptsPerPutBack);
+
     /// <summary>A timer that fires again leads to answers with the same ids. The state that was put back has not had those.</summary>
     public static void RenewReceipt(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
     {
         if (tables.Catalog.HasPutBacks && item is { Queue: OwedQueues.Messages, ClosedReceipts: 0, IsInherited: false }
             && entity.SequenceEqual(item.Call.Key.Span) && Find(tables, entity) is { } row)
         {
-            uint renewed = unchecked(row.Count * ReceiptsPerPutBack);
+            uint renewed = ClosedReceiptsOf(row);
             item.ClosedReceipts = renewed;
             if (row.NotesWorkUnderWay && WorkUnderWay.IsOfHandler(item))
             {
@@ -49,7 +52,7 @@ internal sealed class PutBacksFeature : Feature
         if (request.Call is { AnswerToken: not 0, Message.StepTag: not 0 } && context.MachineVersion >= EntityRequests.KeptStateVersion
             && Find(tables, entity) is { } row)
         {
-            var answer = new OwedItem { Id = EffectIds.OfAnswer(request.Id), ClosedReceipts = unchecked(row.Count * ReceiptsPerPutBack) };
+            var answer = new OwedItem { Id = EffectIds.OfAnswer(request.Id), ClosedReceipts = ClosedReceiptsOf(row) };
             if (Receipts.Find(tables, entity, EffectIds.ReceiptOf(answer).Span) is not null)
             {
                 request.ClosedAnswerReceipts = answer.ClosedReceipts + (ReceiptsPerPutBack / 2);

@@ -25,11 +25,14 @@ internal static class WorkUnderWay
         (EntityTables tables, ByteString entity) = (write.Tables, write.Key);
         OwedItem[] pending = [.. OwedListing.ReadPendingOf(tables, entity).Where(item => ComesBack(tables, entity, item))];
         row.NotesWorkUnderWay = true;
-        foreach (OwedItem item in pending.Where(IsOfHandler))
+        foreach (OwedItem request in pending.Where(static item => item.Call is { AnswerToken: not 0, Message.StepTag: 0 }))
         {
-            // It never expires, because the entity may be paused for days.
-            var note = new Receipt { Reply = new CallReply(), ClosedReceipts = item.ClosedReceipts };
-            tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity.Span, NameOfNote(row, item)), note);
+            AddNote(write, row, Questions.AnswerIdOf(tables, entity.Span, request), PutBacksFeature.ClosedReceiptsOf(row));
+        }
+
+        foreach (OwedItem message in pending.Where(item => item.Call.Key == entity && IsOfHandler(item) && IsUnhandled(tables, entity, item)))
+        {
+            AddNote(write, row, message.Id, message.ClosedReceipts);
         }
 
         if (back.AsOf != 0)
@@ -38,15 +41,20 @@ internal static class WorkUnderWay
         }
     }
 
-    /// <summary>Whether this is an entity's message to itself, or an answer, that goes to a handler.</summary>
-    public static bool IsOfHandler(OwedItem own) => own.Call is { AnswerToken: 0, Message: { StepTag: 0, Name: not ['$', ..] } };
+    /// <summary>Whether an item that an entity has queued for itself goes to a handler, and not to a step or the runtime.</summary>
+    public static bool IsOfHandler(OwedItem own) => own is { Queue: OwedQueues.Messages, Call.Message: { StepTag: 0, Name: not ['$', ..] } };
 
     public static bool HasNoEffect(Outcome outcome) => outcome is { ChangeCase: Outcome.ChangeOneofCase.None, CancelsCalls: false }
         && outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count == 0;
 
     /// <summary>The count in the receipt of the item's first sending; null unless that was under way at the last put-back.</summary>
     public static uint? FindClosedReceipts(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, OwedItem item) =>
-        Receipts.Find(tables, entity, NameOfNote(row, item))?.ClosedReceipts;
+        Receipts.Find(tables, entity, NameOfNote(row, item.Id))?.ClosedReceipts;
+
+    /// <summary>Whether this message was under way at the last put-back. Its repeat may wait for timers, so its receipt must not expire.</summary>
+    public static bool IsNoted(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin) =>
+        !origin.Receipt.IsEmpty && PutBacksFeature.Find(tables, entity) is { NotesWorkUnderWay: true } row
+        && EffectIds.OfReceipt(origin.Receipt) is { } id && Receipts.Find(tables, entity, NameOfNote(row, id)) is not null;
 
     /// <summary>Whether the letter answers a step, and a put-back has undone the time in which it came and was given up.</summary>
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead) =>
@@ -54,7 +62,13 @@ internal static class WorkUnderWay
         && StepRequestsFeature.RangesOf(row).Any(range =>
             range.From <= dead.Item.Number && dead.GivenUpAt <= range.To >> StreamRequests.ClockCounterBits);
 
-    private static byte[] NameOfNote(PutBackRow row, OwedItem item) => Encoding.UTF8.GetBytes($"u{EffectIds.Decode(item.Id)}#{row.Count}");
+    private static byte[] NameOfNote(PutBackRow row, ByteString id) => Encoding.UTF8.GetBytes($"u{EffectIds.Decode(id)}#{row.Count}");
+
+    private static void AddNote(in EntityWrite write, PutBackRow row, ByteString id, uint closedReceipts)
+    {
+        var note = new Receipt { Reply = new CallReply(), ClosedReceipts = closedReceipts };
+        write.Tables.Put(EntityKeys.Owned(EntityTable.Receipts, write.Entity, NameOfNote(row, id)), note);
+    }
 
     /// <summary>A child runs on through a put-back, so its parent has other means for it.</summary>
     private static bool IsOfStep(OwedItem item) =>
@@ -62,8 +76,10 @@ internal static class WorkUnderWay
 
     private static bool ComesBack(EntityTables tables, ByteString entity, OwedItem item) =>
         ErasedWork.MarkOf(tables, entity.Span, item) == 0 && (item.Call.AnswerToken != 0
-            || (item.Queue == OwedQueues.Messages && item.Call.Key == entity
-                && Receipts.Find(tables, entity.Span, EffectIds.ReceiptOf(item).Span) is null));
+            || (item.Queue == OwedQueues.Messages && item.Call.Key == entity && IsUnhandled(tables, entity, item)));
+
+    private static bool IsUnhandled(EntityTables tables, ByteString entity, OwedItem own) =>
+        Receipts.Find(tables, entity.Span, EffectIds.ReceiptOf(own).Span) is null;
 
     private static void MarkSteps(in EntityWrite write, PutBack back, OwedItem[] pending)
     {
