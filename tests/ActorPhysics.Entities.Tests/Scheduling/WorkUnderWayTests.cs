@@ -35,15 +35,18 @@ public sealed class WorkUnderWayTests
     }
 
     [Theory]
-    [InlineData(true, true, 1)]
-    [InlineData(true, false, 2)]
-    [InlineData(false, true, 1)]
-    [InlineData(false, false, 2)]
-    public void One_that_comes_before_the_timer_is_repeated_only_if_it_had_no_effect(bool isCall, bool hasEffect, int handled)
+    [InlineData("queued answer", true, 2)]
+    [InlineData("queued message", true, 2)]
+    [InlineData("pending call", false, 2)]
+    [InlineData("pending call", true, 1)]
+    public void One_that_comes_before_the_timer_comes_again_unless_a_pending_call_has_taken_effect(string work, bool hasEffect, int handled)
     {
+        bool isCall = work != "queued message";
+        _shard.Paused = PausedQueues.None.With("cards", isPaused: work == "pending call");
         PutBack line = FireAfterExport(isCall);
         _shard.Commit(Wallet, new Outcome { PutBack = line });
         _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
+        AnswerCalls();
         HandleMessages(hasEffect);
         Assert.Equal(1, _handled);
 
@@ -71,12 +74,10 @@ public sealed class WorkUnderWayTests
         Assert.Equal(3, _handled);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void An_answer_is_not_handled_beside_a_repeat_that_comes_days_later(bool wasQueued)
+    [Fact]
+    public void An_answer_is_not_handled_beside_a_repeat_that_comes_days_later()
     {
-        _shard.Paused = wasQueued ? PausedQueues.None : PausedQueues.None.With("cards", isPaused: true);
+        _shard.Paused = PausedQueues.None.With("cards", isPaused: true);
         PutBack line = FireAfterExport(isCall: true);
         _shard.Commit(Wallet, new Outcome { PutBack = line });
         _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);

@@ -43,6 +43,7 @@ internal static class Sends
 
         ids.StepRequests?.Add(send, item);
         PutBacksFeature.ExpectAnswer(tables, context, sender.Span, item);
+        WorkUnderWay.ForgetIfHandled(tables, sender.Span, item);
         if (send.Questions.Count > 0)
         {
             Questions.AddAll(tables, context, sender, row, item, send.Questions, ids);

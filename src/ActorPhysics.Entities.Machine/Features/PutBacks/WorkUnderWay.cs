@@ -8,7 +8,7 @@ namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
 /// What is on its way to an entity from itself when it is put back, and may come a second time from the repeated work. The answer to an undone
-/// step reaches no handler. Anything else shares its receipt with its repeat. See docs/design/repair.md.
+/// step reaches no handler. Anything else can share its receipt with its repeat. See docs/design/repair.md.
 /// </summary>
 internal static class WorkUnderWay
 {
@@ -50,6 +50,28 @@ internal static class WorkUnderWay
     /// <summary>The count in the receipt of the item's first sending; null unless that was under way at the last put-back.</summary>
     public static uint? FindClosedReceipts(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, OwedItem item) =>
         Receipts.Find(tables, entity, NameOfNote(row, item.Id))?.ClosedReceipts;
+
+    /// <summary>
+    /// Call when a send is made. If its queued first answer or copy has been handled by now, that came too soon and may have been ignored.
+    /// So the repeat does not share its receipt.
+    /// </summary>
+    public static void ForgetIfHandled(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem repeat)
+    {
+        if (PutBacksFeature.Find(tables, entity) is not { NotesWorkUnderWay: true } row)
+        {
+            return;
+        }
+
+        foreach (ByteString id in (ByteString[])[repeat.Id, EffectIds.OfAnswer(repeat.Id)])
+        {
+            byte[] name = NameOfNote(row, id);
+            if (Receipts.Find(tables, entity, name) is { ClosedReceipts: var closed }
+                && Receipts.Find(tables, entity, EffectIds.ReceiptOf(new OwedItem { Id = id, ClosedReceipts = closed }).Span) is not null)
+            {
+                tables.Store.Delete(EntityKeys.Owned(EntityTable.Receipts, entity, name));
+            }
+        }
+    }
 
     /// <summary>Whether this message was under way at the last put-back. Its repeat may wait for timers, so its receipt must not expire.</summary>
     public static bool IsNoted(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin) =>

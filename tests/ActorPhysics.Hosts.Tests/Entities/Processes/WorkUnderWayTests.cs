@@ -114,6 +114,7 @@ public sealed class WorkUnderWayTests
 
         public void Handle(Break _) => State.IsBroken = true;
 
-        public void Handle(Answer<Debit, string> _) => State.Credits += State.IsBroken ? throw new InvalidOperationException("It is broken.") : 1;
+        public void Handle(Answer<Debit, string> _) =>
+            State.Credits += State is { HasCharged: true, IsBroken: false } ? 1 : throw new InvalidOperationException("It is not ready.");
     }
 }
