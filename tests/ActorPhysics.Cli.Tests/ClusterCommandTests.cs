@@ -19,7 +19,7 @@ public sealed class ClusterCommandTests
         await using (CliProcess cluster = CliProcess.Start(command))
         {
             await cluster.SaysAsync("ready: ");
-            CliResult put = await Cli.RunAsync("put", "k", "v", "--timeout", "60", "--nodes", nodes);
+            CliResult put = await Cli.RunAsync("put", "k", "v", "--nodes", nodes);
             Assert.True(put.ExitCode == 0, put.ToString());
 
             int[] processes = ProcessesIn(cluster.Text);
@@ -35,7 +35,7 @@ public sealed class ClusterCommandTests
         await using (CliProcess again = CliProcess.Start(command))
         {
             await again.SaysAsync("ready: ");
-            CliResult get = await Cli.RunAsync("get", "k", "--timeout", "60", "--nodes", nodes);
+            CliResult get = await Cli.RunAsync("get", "k", "--nodes", nodes);
             Assert.Equal((0, "v\n"), (get.ExitCode, get.Output));
             Assert.Equal(0, await again.TerminateAsync());
         }
@@ -55,8 +55,8 @@ public sealed class ClusterCommandTests
         await using (CliProcess cluster = CliProcess.Start([.. command, "akka"]))
         {
             await cluster.SaysAsync("ready: ");
-            CliResult put = await Cli.RunAsync("put", "k", "v", "--timeout", "60", "--nodes", $"127.0.0.1:{basePort}");
-            CliResult get = await Cli.RunAsync("get", "k", "--timeout", "60", "--nodes", $"127.0.0.1:{basePort + 1}");
+            CliResult put = await Cli.RunAsync("put", "k", "v", "--nodes", $"127.0.0.1:{basePort}");
+            CliResult get = await Cli.RunAsync("get", "k", "--nodes", $"127.0.0.1:{basePort + 1}");
             Assert.Equal((0, "v\n"), (put.ExitCode, get.Output));
             Assert.True(File.Exists(Path.Combine(folder.FullName, "n2", "actorphysics.db")));
             Assert.Equal(0, await cluster.TerminateAsync());
