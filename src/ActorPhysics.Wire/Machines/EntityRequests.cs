@@ -84,7 +84,7 @@ internal static class EntityRequests
     /// <summary>From this version on, a shard notices a request in the place of another one, and a returned start keeps its lane.</summary>
     public const int ShiftedPlacesVersion = 19;
 
-    /// <summary>From this version on, an answer or own message that is under way at a put-back is not handled beside its repeat.</summary>
+    /// <summary>From this version on, a put-back drops the answers to undone steps, and notes the other work that is under way.</summary>
     public const int WorkUnderWayVersion = 20;
 
     /// <summary>The name of the event that marks a put-back.</summary>
