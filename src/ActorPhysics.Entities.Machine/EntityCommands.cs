@@ -162,7 +162,7 @@ internal static class EntityCommands
 
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
-            Conclude(write, origin, reply, outcome.NextDue, outcome.KeepsReceipt || WorkUnderWay.IsNoted(write.Tables, write.Entity, origin));
+            Conclude(write, origin, reply, outcome.NextDue, outcome.KeepsReceipt || SharedReceipts.IsNoted(write.Tables, write.Entity, origin));
         }
 
         if (outcome.PutBack is { AsOf: not 0 and var asOf })

@@ -87,6 +87,9 @@ internal static class EntityRequests
     /// <summary>From this version on, a put-back drops the answers to undone steps, and notes the other work that is under way.</summary>
     public const int WorkUnderWayVersion = 20;
 
+    /// <summary>From this version on, the undone answers and messages of handlers are dead letters until they are repeated.</summary>
+    public const int UndoneMessagesVersion = 21;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 

@@ -2,148 +2,350 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using static ActorPhysics.Entities.Tests.Scheduling.PutBackWallet;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
-/// <summary>An entity is put back while the answer to its timer's call, or that timer's message to itself, waits to be handled.</summary>
+/// <summary>An entity that is no process is put back to before its timer, while what followed from that timer is under way.</summary>
 public sealed class WorkUnderWayTests
 {
-    private const string Wallet = "wallet/a";
+    private const string Timers = OwedQueues.Timers;
+    private const string Messages = OwedQueues.Messages;
+    private const string Shop = "shop/a";
 
-    private readonly TestShard _shard = new(EntityMachine.Definition.Version);
-    private readonly List<Attempt> _messages = [];
-    private int _handled;
+    private readonly PutBackWallet _wallet = new();
+
+    public static TheoryData<string, bool, int> Cases
+    {
+        get
+        {
+            string[] kinds = ["pending call", "queued answer", "own message", "call after own message", "question", "own question", "questions"];
+            TheoryData<string, bool, int> cases = [];
+            foreach (string kind in kinds)
+            {
+                cases.Add(kind, false, 1);
+                cases.Add(kind, true, 1);
+                cases.Add(kind, true, 2);
+            }
+
+            return cases;
+        }
+    }
+
+    private TestShard Shard => _wallet.Shard;
 
     [Theory]
-    [InlineData(true, 1)]
-    [InlineData(true, 2)]
-    [InlineData(false, 1)]
-    [InlineData(false, 2)]
-    public void It_is_not_handled_beside_its_repeat(bool isCall, int putBacks)
+    [MemberData(nameof(Cases))]
+    public void The_work_is_handled_once_and_in_its_order(string kind, bool comesFirst, int putBacks)
     {
-        PutBack line = FireAfterExport(isCall);
+        (Send send, string held, string[] expected) = kind switch
+        {
+            "pending call" => (Call(Cards), Cards, new[] { "due", "Charge" }),
+            "queued answer" => (Call(Cards), Messages, ["due", "Charge"]),
+            "own message" => (Message(Key), Messages, ["due", "Note"]),
+            "call after own message" => (Message(Key, "Pay"), Cards, ["due", "Pay", "Charge"]),
+            "question" => (Question(Shop), Messages, ["due", "Answer<Quote>"]),
+            "own question" => (Question(Key), Messages, ["due", "Quote", "Answer<Quote>"]),
+            _ => (new Send(Message(Key, "Quotes")) { Questions = { Question(Shop), Question("shop/b") } }, Messages, ["due", "Quotes"]),
+        };
+        _wallet.Handlers["Pay"] = () => Sending(Call(Cards));
+        PutBack line = ExportTimer(send);
 
         for (int time = 0; time < putBacks; time++)
         {
-            _shard.Commit(Wallet, new Outcome { PutBack = line });
-            Fire(isCall);
+            _wallet.Run(held);
+            _wallet.PutBack(line);
         }
 
-        HandleMessages(hasEffect: true);
-        Assert.Equal(1, _handled);
-    }
+        _wallet.Run(comesFirst ? Timers : held);
+        _wallet.Run();
 
-    [Theory]
-    [InlineData("queued answer", true, 2)]
-    [InlineData("queued message", true, 2)]
-    [InlineData("pending call", false, 2)]
-    [InlineData("pending call", true, 1)]
-    public void One_that_comes_before_the_timer_comes_again_unless_a_pending_call_has_taken_effect(string work, bool hasEffect, int handled)
-    {
-        bool isCall = work != "queued message";
-        _shard.Paused = PausedQueues.None.With("cards", isPaused: work == "pending call");
-        PutBack line = FireAfterExport(isCall);
-        _shard.Commit(Wallet, new Outcome { PutBack = line });
-        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
-        AnswerCalls();
-        HandleMessages(hasEffect);
-        Assert.Equal(1, _handled);
-
-        _shard.Paused = PausedQueues.None;
-        Fire(isCall);
-        HandleMessages(hasEffect: true);
-
-        Assert.Equal(handled, _handled);
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void One_that_a_further_put_back_has_undone_comes_again(bool isCall)
-    {
-        PutBack line = FireAfterExport(isCall);
-
-        for (int time = 0; time < 3; time++)
-        {
-            _shard.Commit(Wallet, new Outcome { PutBack = line });
-            Fire(isCall);
-            HandleMessages(hasEffect: true);
-        }
-
-        Assert.Equal(3, _handled);
+        Assert.Equal(expected, _wallet.Handled);
+        Assert.Equal((0, false), (_wallet.DeadLetters, _wallet.HasNotes));
     }
 
     [Fact]
-    public void An_answer_is_not_handled_beside_a_repeat_that_comes_days_later()
+    public void An_unordered_call_that_ends_after_its_repeat_leaves_no_letter()
     {
-        _shard.Paused = PausedQueues.None.With("cards", isPaused: true);
-        PutBack line = FireAfterExport(isCall: true);
-        _shard.Commit(Wallet, new Outcome { PutBack = line });
-        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
-        AnswerCalls();
-        HandleMessages(hasEffect: true);
-        Assert.Equal(1, _handled);
+        PutBack line = ExportTimer(new Send(Call(Cards)) { IsUnordered = true });
+        _wallet.Run(Cards);
+        Shard.Paused = PausedQueues.None;
+        Attempt first = Assert.Single(Shard.Plan());
+        _wallet.PutBack(line);
+        _wallet.Run();
+
+        Shard.End(first, new AttemptResult(new Settlement { Answer = new ServiceAnswer() }, DeliveryOutcome.Delivered));
+        _wallet.Run();
+
+        Assert.Equal(["due", "Charge"], _wallet.Handled);
+        Assert.Equal(0, _wallet.DeadLetters);
+    }
+
+    [Theory]
+    [InlineData(Cards)]
+    [InlineData(Messages)]
+    public void A_repeat_may_come_days_later(string held)
+    {
+        PutBack line = ExportTimer(Call(Cards));
+        _wallet.Run(held);
+        _wallet.PutBack(line);
         for (int minute = 0; minute < 2 * 24 * 60; minute++)
         {
-            _shard.Wait(60_000);
-            _shard.Commit("shop/a", new Outcome());
+            Shard.Wait(60_000);
+            Shard.Commit(Shop, new Outcome());
         }
 
-        _shard.Paused = PausedQueues.None;
-        Fire(isCall: true);
-        Assert.Single(_messages);
-        HandleMessages(hasEffect: true);
+        _wallet.Run(Timers);
+        _wallet.Run();
 
-        Assert.Equal(1, _handled);
+        Assert.Equal(["due", "Charge"], _wallet.Handled);
     }
 
-    private PutBack FireAfterExport(bool isCall)
+    [Theory]
+    [InlineData(Cards)]
+    [InlineData(Messages)]
+    public void A_call_that_a_client_has_caused_gets_its_answer(string held)
     {
-        _shard.Commit(Wallet, Setting(Timer("top up", Start + 1000)));
-        PutBack line = _shard.Export(Wallet);
-        Fire(isCall);
-        return line;
+        PutBack line = ExportTimer(Message(Shop));
+        Shard.Commit(Key, Sending(Call(Cards, "TopUp")));
+        _wallet.Run(held);
+        _wallet.PutBack(line);
+
+        _wallet.Run(Timers);
+
+        Assert.Equal(["TopUp"], _wallet.Handled);
     }
 
-    private void Fire(bool isCall)
+    [Fact]
+    public void A_call_gets_its_answer_if_the_timers_are_left_out()
     {
-        _shard.Wait(1000);
-        _shard.Handle(Assert.Single(PlanOthers()), Sending(isCall ? Call("cards") : Message(Wallet)));
-        AnswerCalls();
+        ExportTimer(Call(Cards));
+        _wallet.Run(Cards);
+        _wallet.PutBack(new PutBack());
+
+        _wallet.Run();
+
+        Assert.Equal(["Charge"], _wallet.Handled);
     }
 
-    private void AnswerCalls()
+    [Fact]
+    public void A_call_gets_its_answer_if_a_timer_of_its_root_is_not_due()
     {
-        foreach (Attempt call in PlanOthers())
-        {
-            _shard.End(call, new AttemptResult(new Settlement { Answer = new ServiceAnswer() }, DeliveryOutcome.Delivered));
-        }
+        _wallet.Handlers["Open"] = () => Setting(Timer("expiry", Start + 3_600_000));
+        _wallet.Handlers["Bill"] = () => Sending(Call(Cards));
+        Shard.Commit("clerk/a", Sending(Message(Key, "Open"), Message(Key, "Bill")));
+        _wallet.Postpones = "Bill";
+        _wallet.Run();
+        PutBack line = Shard.Export(Key);
+        _wallet.Postpones = null;
+        _wallet.Run(Cards);
+        _wallet.PutBack(line);
 
-        Assert.Empty(PlanOthers());
+        _wallet.Run();
+
+        Assert.Single(line.Timers);
+        Assert.Equal(["Charge"], _wallet.Handled);
     }
 
-    private Attempt[] PlanOthers()
+    [Theory]
+    [InlineData(Cards)]
+    [InlineData(Messages)]
+    public void An_answer_that_is_not_repeated_is_a_letter_that_can_be_requeued(string held)
     {
-        ILookup<bool, Attempt> begun = _shard.Plan().ToLookup(attempt => attempt.Item.Queue == OwedQueues.Messages);
-        _messages.AddRange(begun[true]);
-        return [.. begun[false]];
+        PutBack line = ExportTimer(Call(Cards));
+        _wallet.Run(held);
+        _wallet.PutBack(line);
+        _wallet.Handlers.Remove("due");
+        _wallet.Run();
+        Assert.Equal(["due"], _wallet.Handled);
+        Assert.Contains("A put-back has undone", Assert.Single(OwedListing.ReadDead(Shard.Machine.Tables)).Reason, StringComparison.Ordinal);
+
+        Assert.Equal(1, Shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        _wallet.Run();
+
+        Assert.Equal(["due", "Charge"], _wallet.Handled);
+        Assert.Equal((0, false), (_wallet.DeadLetters, _wallet.HasNotes));
     }
 
-    private void HandleMessages(bool hasEffect)
+    [Fact]
+    public void No_answer_is_lost_to_the_periods_that_a_timer_skips()
     {
-        while (_messages is [var message])
-        {
-            _messages.Clear();
-            EntityRequest request = _shard.RequestOf(Wallet, new Outcome { Origin = message.ToOrigin() });
-            if (!hasEffect)
-            {
-                request.Commit.Outcomes[0].ClearChange();
-            }
+        PutBack line = ExportTimer(Call(Cards), periodMs: 1000);
+        _wallet.Run(Cards);
+        _wallet.Run(Cards);
+        _wallet.Run(Cards);
+        _wallet.PutBack(line);
+        _wallet.Run(Cards);
+        _wallet.Run(Timers);
 
-            _handled += _shard.Apply(request) == Verdict.Done ? 1 : 0;
-            _shard.End(message, AttemptResult.Done());
-            Assert.Empty(PlanOthers());
-        }
+        Assert.Equal(2, Shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        _wallet.Run(Timers);
+
+        Assert.Equal(["due", "Charge", "Charge", "Charge"], _wallet.Handled);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_letter_from_before_the_put_back_waits_for_its_repeat(bool wasGivenUp)
+    {
+        PutBack line = ExportTimer(Call(Cards));
+        _wallet.GivesUp = wasGivenUp ? "Charge" : null;
+        _wallet.Run(wasGivenUp ? [] : [Messages]);
+        _wallet.GivesUp = null;
+        _wallet.PutBack(line);
+
+        Assert.True(Shard.ChangeDead(DeadLetterAction.Requeue) is { Changed: 0, InDoubt: 1 });
+        _wallet.Run();
+
+        Assert.Equal(["due", "Charge"], _wallet.Handled);
+        Assert.Equal(0, _wallet.DeadLetters);
+    }
+
+    [Fact]
+    public void A_letter_that_is_forced_takes_the_place_of_its_repeat()
+    {
+        PutBack line = ExportTimer(Call(Cards));
+        _wallet.Run(Messages);
+        _wallet.PutBack(line);
+
+        Assert.Equal(1, Shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
+        _wallet.Run(Timers);
+        _wallet.Run();
+
+        Assert.Equal(["Charge", "due"], _wallet.Handled);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_firing_that_was_given_up_is_not_handled_beside_its_repeat(bool isRequeued)
+    {
+        PutBack line = ExportTimer(Message(Shop), periodMs: 3_600_000);
+        _wallet.GivesUp = "due";
+        _wallet.Run();
+        _wallet.GivesUp = null;
+        Assert.Equal(isRequeued ? 1 : 0, isRequeued ? Shard.ChangeDead(DeadLetterAction.Requeue).Changed : 0);
+        _wallet.PutBack(line);
+
+        Shard.ChangeDead(DeadLetterAction.Requeue);
+        _wallet.Run();
+
+        Assert.Equal(["due"], _wallet.Handled);
+    }
+
+    [Theory]
+    [InlineData(Cards)]
+    [InlineData(Messages)]
+    public void What_followed_from_an_awaited_answer_is_handled_once(string held)
+    {
+        _wallet.Handlers["Reserve"] = () => Sending(Call(Cards));
+        Shard.Commit(Key, Sending(Call("bank", "Reserve")));
+        PutBack line = Shard.Export(Key);
+        _wallet.Run(Cards);
+        _wallet.Run(held);
+        _wallet.PutBack(line);
+
+        _wallet.Run("bank");
+        _wallet.Run();
+
+        Assert.Equal(["Reserve", "Charge"], _wallet.Handled);
+        Assert.Equal(0, _wallet.DeadLetters);
+    }
+
+    [Theory]
+    [InlineData(Cards)]
+    [InlineData(Messages)]
+    public void A_put_back_that_is_taken_back_gets_the_answer(string held)
+    {
+        PutBack early = ExportTimer(Call(Cards));
+        _wallet.Run(held);
+        PutBack late = Shard.Export(Key);
+        _wallet.PutBack(early);
+        _wallet.PutBack(late);
+
+        _wallet.Run();
+
+        Assert.Equal(["Charge"], _wallet.Handled);
+        Assert.Equal((0, false), (_wallet.DeadLetters, _wallet.HasNotes));
+    }
+
+    [Fact]
+    public void A_state_that_has_had_the_answer_does_not_get_that_of_a_repeat()
+    {
+        PutBack early = ExportTimer(Call(Cards));
+        _wallet.Run();
+        PutBack late = Shard.Export(Key);
+        _wallet.PutBack(early);
+        _wallet.Run(Cards);
+        _wallet.PutBack(late);
+
+        _wallet.Run();
+
+        Assert.Equal((0, 1), (_wallet.Handled.Count, _wallet.DeadLetters));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_late_reply_is_not_handled_beside_the_reply_to_the_repeated_question(bool isQueued)
+    {
+        Shard.Commit(Key, Sending(Question(Shop, deadline: Start + 500)));
+        PutBack line = Shard.Export(Key);
+        line.Awaited[0].Send.Deadline = 0;
+        _wallet.Postpones = "Quote";
+        _wallet.Run();
+        _wallet.Postpones = isQueued ? "LateAnswer<Quote>" : "Quote";
+        _wallet.Run();
+        Assert.Equal(["Answer<Quote>"], _wallet.Handled);
+        _wallet.PutBack(line);
+        _wallet.Postpones = null;
+
+        _wallet.Run();
+
+        Assert.Equal(["Answer<Quote>"], _wallet.Handled);
+        Assert.Equal((0, false), (_wallet.DeadLetters, _wallet.HasNotes));
+    }
+
+    [Fact]
+    public void Work_of_staged_timers_is_handled_once()
+    {
+        PutBack line = ExportTimer(Call(Cards));
+        _wallet.Run(Messages);
+        var page = new PutBackPage { Token = 5, Number = 1, StagedTimers = { line.Timers } };
+        Shard.Apply(new EntityRequest { Key = ByteString.CopyFromUtf8(Key), PutBackPage = page });
+        _wallet.PutBack(new PutBack { Token = 5, IsStaged = true, ReplacesTimers = true });
+
+        _wallet.Run(Timers);
+        _wallet.Run();
+
+        Assert.Equal(["due", "Charge"], _wallet.Handled);
+    }
+
+    [Theory]
+    [InlineData(Cards)]
+    [InlineData(Messages)]
+    public void An_erasure_leaves_no_data_in_a_letter(string held)
+    {
+        Send charge = Call(Cards);
+        charge.Message.Json = ByteString.CopyFromUtf8("\"Anna\"");
+        PutBack line = ExportTimer(charge);
+        _wallet.Run(held);
+        _wallet.PutBack(line);
+
+        Shard.Commit(Key, new Outcome { Deleted = true, Erases = true });
+        _wallet.Run();
+
+        Assert.All(OwedListing.ReadAll(Shard.Machine.Tables), item => Assert.Empty(item.Call.Message.Json));
+        Assert.Equal(held == Cards ? (1, 0) : (0, 1), (_wallet.Handled.Count, _wallet.DeadLetters));
+    }
+
+    private PutBack ExportTimer(Send send, ulong periodMs = 0)
+    {
+        _wallet.Handlers["due"] = () => Sending(send);
+        Shard.Commit(Key, Setting(Timer("due", Start + 1000, periodMs)));
+        return Shard.Export(Key);
     }
 }

@@ -70,7 +70,8 @@ internal static class DeadLetters
                 continue;
             }
 
-            if (action == DeadLetterAction.Requeue && IsBeyondReceipts(dead, context.Time))
+            if (action == DeadLetterAction.Requeue
+                && (IsBeyondReceipts(dead, context.Time) || UndoneMessages.MayBeRepeated(tables, EntityKeys.EntityOf(key), dead)))
             {
                 change = change with { InDoubt = change.InDoubt + 1 };
                 continue;
@@ -86,7 +87,7 @@ internal static class DeadLetters
             {
                 Drop(tables, EntityKeys.EntityOf(key), dead.Item);
             }
-            else if (!WorkUnderWay.IsUndone(tables, EntityKeys.EntityOf(key), dead))
+            else if (!WorkUnderWay.IsOfUndoneStep(tables, EntityKeys.EntityOf(key), dead))
             {
                 Requeue(tables, context, EntityKeys.EntityOf(key), dead, isForced: action != DeadLetterAction.Requeue);
             }
@@ -143,7 +144,7 @@ internal static class DeadLetters
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.
-            ClosedReceipts = former.ClosedReceipts + (dead.IsInDoubt ? 0u : 1u),
+            ClosedReceipts = UndoneMessages.FindClosedReceiptsOfRepeat(tables, entity, dead) ?? (former.ClosedReceipts + (dead.IsInDoubt ? 0u : 1u)),
             SentAt = isForced ? 0 : dead.IsInDoubt ? former.SentAt : HeldCalls.FirstTimeOf(tables, entity, former),
             IsInherited = dead.IsInDoubt || !OwedQueues.IsOfEntities(former.Queue),
 

@@ -53,6 +53,8 @@ internal static class EffectIds
 
     public static ByteString OfAnswer(ByteString request) => Derive(request, "answer");
 
+    public static ByteString OfLateAnswer(ByteString question) => Derive(question, "late answer");
+
     /// <summary>What an export says of the entity that an id belongs to.</summary>
     public static ulong OwnerOf(ReadOnlySpan<byte> entity) => XxHash64.HashToUInt64(entity);
 

@@ -57,6 +57,7 @@ internal static class Questions
         }
 
         tables.Put(GatherKeyOf(sender.Span, gather), waiting);
+        bool supersedes = PutBacksFeature.Find(tables, sender.Span) is { KeepsUndoneMessages: true };
         for (int place = 0; place < questions.Count; place++)
         {
             OwedItem item = Sends.ItemOf(context, sender, questions[place], ids);
@@ -64,6 +65,11 @@ internal static class Questions
             item.AfterErasure = answers.AfterErasure;
             item.Gather = gather;
             item.GatherPlace = (uint)place;
+            if (supersedes)
+            {
+                UndoneMessages.Supersede(tables, sender.Span, item);
+            }
+
             tables.Lanes.Add(context, sender.Span, item, row);
         }
     }
@@ -106,13 +112,13 @@ internal static class Questions
             item.Call.AnswerToken = 0;
             DeadLetters.Add(tables, entity, item, end, context.Time);
         }
-        else if (end.Answer is { } reply && item is { AfterErasure: 0, IsUndone: false } && context.MachineVersion >= EntityRequests.KeptStateVersion)
+        else if (end.Answer is { } reply && item.AfterErasure == 0 && context.MachineVersion >= EntityRequests.KeptStateVersion)
         {
             reply.Entity = AskedBy(item);
             Message request = item.Call.Message;
             OwedItem late = Sends.AnswerItem(tables, context, entity, item, Sends.WithAnswer(request, LateAnswerName(request.Name), reply));
-            late.Id = EffectIds.Derive(item.Id, "late answer");
-            tables.Lanes.Add(context, entity, late);
+            late.Id = EffectIds.OfLateAnswer(item.Id);
+            Sends.QueueAnswer(tables, context, entity, item, late);
         }
     }
 
@@ -168,7 +174,7 @@ internal static class Questions
         answers.Since = context.Time.UnixMilliseconds;
         answers.HeadStartMs = HeadStart.Combine(headStart, gather.Doubts);
         answers.AfterErasure = ErasedWork.MarkOf(tables, entity, question);
-        tables.Lanes.Add(context, entity, answers);
+        Sends.QueueAnswer(tables, context, entity, question, answers);
     }
 
     private static byte[] GatherKeyOf(ReadOnlySpan<byte> entity, ulong gather) =>

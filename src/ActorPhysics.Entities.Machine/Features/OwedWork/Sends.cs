@@ -42,8 +42,7 @@ internal static class Sends
         }
 
         ids.StepRequests?.Add(send, item);
-        PutBacksFeature.ExpectAnswer(tables, context, sender.Span, item);
-        WorkUnderWay.ForgetIfHandled(tables, sender.Span, item);
+        PutBacksFeature.NoteSend(tables, context, sender.Span, item);
         if (send.Questions.Count > 0)
         {
             Questions.AddAll(tables, context, sender, row, item, send.Questions, ids);
@@ -129,6 +128,8 @@ internal static class Sends
         {
             StepsFeature.Forget(tables, entity, item);
         }
+
+        UndoneMessages.NoteEnd(tables, entity, item);
     }
 
     /// <summary>What the entity gets that has made a call.</summary>
@@ -144,14 +145,21 @@ internal static class Sends
     /// <summary>Queues the answer to a call or question for the entity that has made it.</summary>
     public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer)
     {
-        if (item.IsUndone)
-        {
-            return;
-        }
-
         OwedItem queued = AnswerItem(tables, context, entity, item, answer);
         queued.IsUnordered = StepsFeature.NoteEnd(tables, context, entity, item);
-        tables.Lanes.Add(context, entity, queued);
+        QueueAnswer(tables, context, entity, item, queued);
+    }
+
+    public static void QueueAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request, OwedItem answer)
+    {
+        if (request.IsUndone)
+        {
+            UndoneMessages.TakeAnswer(tables, context, entity, request, answer);
+        }
+        else
+        {
+            tables.Lanes.Add(context, entity, answer);
+        }
     }
 
     public static OwedItem AnswerItem(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer) =>

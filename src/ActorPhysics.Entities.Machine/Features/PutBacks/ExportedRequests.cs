@@ -46,7 +46,7 @@ internal static class ExportedRequests
         return hasAll;
     }
 
-    public static void PutBack(in EntityWrite write, IList<AwaitedWork> awaited)
+    public static void PutBack(in EntityWrite write, PutBackRow row, IList<AwaitedWork> awaited)
     {
         HashSet<ByteString> coming = awaited.Count == 0 ? [] : ReadComingAnswers(write.Tables, write.Key, write.Context.MachineVersion);
         foreach (AwaitedWork work in awaited)
@@ -55,6 +55,11 @@ internal static class ExportedRequests
             if (!coming.Add(AnswerIdOf(item)))
             {
                 continue;
+            }
+
+            if (row.KeepsUndoneMessages)
+            {
+                UndoneMessages.Supersede(write.Tables, write.Entity, item);
             }
 
             if (StepsFeature.IsAnswer(item))

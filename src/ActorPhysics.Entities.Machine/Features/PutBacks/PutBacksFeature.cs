@@ -24,39 +24,36 @@ internal sealed class PutBacksFeature : Feature
     /// <summary>The count with which the receipts of the entity's own messages begin since its last put-back.</summary>
     public static uint ClosedReceiptsOf(PutBackRow row) => unchecked(row.Count * ReceiptsPerPutBack);
 
+    /// <summary>The count for an answer that must pass although it has come since the last put-back.</summary>
+    public static uint SecondClosedReceiptsOf(PutBackRow row) => ClosedReceiptsOf(row) + (ReceiptsPerPutBack / 2);
+
     /// <summary>A timer that fires again leads to answers with the same ids. The state that was put back has not had those.</summary>
     public static void RenewReceipt(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
     {
         if (tables.Catalog.HasPutBacks && item is { Queue: OwedQueues.Messages, ClosedReceipts: 0, IsInherited: false }
             && entity.SequenceEqual(item.Call.Key.Span) && Find(tables, entity) is { } row)
         {
-            uint renewed = ClosedReceiptsOf(row);
-            item.ClosedReceipts = renewed;
-            if (row.NotesWorkUnderWay && WorkUnderWay.IsOfHandler(item))
-            {
-                item.ClosedReceipts = WorkUnderWay.FindClosedReceipts(tables, entity, row, item) ?? renewed;
-
-                // Its first sending came before the repeated work was ready for it.
-                bool wasIgnored = Receipts.Find(tables, entity, EffectIds.ReceiptOf(item).Span) is { HadNoEffect: true };
-                item.ClosedReceipts = wasIgnored ? renewed + (ReceiptsPerPutBack / 2) : item.ClosedReceipts;
-            }
+            item.ClosedReceipts = ClosedReceiptsOf(row);
+            SharedReceipts.Share(tables, entity, row, item);
         }
     }
 
-    /// <summary>
-    /// A step makes a request again. The answer to its first time may have come since the put-back, when no step waited for it. The receipt of that
-    /// one must not swallow the answer for which the step waits now.
-    /// </summary>
-    public static void ExpectAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request)
+    /// <summary>Call for each message, call and question that an entity makes, since it may repeat one from before a put-back.</summary>
+    public static void NoteSend(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {
-        if (request.Call is { AnswerToken: not 0, Message.StepTag: not 0 } && context.MachineVersion >= EntityRequests.KeptStateVersion
-            && Find(tables, entity) is { } row)
+        if (Find(tables, entity) is not { } row)
         {
-            var answer = new OwedItem { Id = EffectIds.OfAnswer(request.Id), ClosedReceipts = ClosedReceiptsOf(row) };
-            if (Receipts.Find(tables, entity, EffectIds.ReceiptOf(answer).Span) is not null)
-            {
-                request.ClosedAnswerReceipts = answer.ClosedReceipts + (ReceiptsPerPutBack / 2);
-            }
+            return;
+        }
+
+        ExpectAnswer(tables, context, entity, row, item);
+        if (row.KeepsUndoneMessages)
+        {
+            UndoneMessages.Supersede(tables, entity, item);
+        }
+        else if (row.SharesReceipts)
+        {
+            SharedReceipts.ForgetIfHandled(tables, entity, row, item);
         }
     }
 
@@ -99,8 +96,10 @@ internal sealed class PutBacksFeature : Feature
     public override void OnPutBack(in EntityWrite write, PutBack back)
     {
         PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();
+        bool hasStagedTimers = false;
         if (back is { IsStaged: true, ReplacesTimers: true } && row.StagedTimers is { } timers)
         {
+            hasStagedTimers = true;
             ArrivingTimers.Begin(write, timers);
             row.StagedTimers = null;
         }
@@ -116,19 +115,12 @@ internal sealed class PutBacksFeature : Feature
         }
 
         row.Count++;
-        WorkUnderWay.Note(write, back, row);
+        WorkUnderWay.Undo(write, back, row, hasStagedTimers);
         Save(write.Tables, write.Entity, row);
-        ExportedRequests.PutBack(write, back.Awaited);
+        ExportedRequests.PutBack(write, row, back.Awaited);
     }
 
-    public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
-    {
-        if (write.Tables.Catalog.HasPutBacks && outcome is { Origin.Receipt.Span: [(byte)'m', ..], Reply.Kind: ReplyKind.Done }
-            && WorkUnderWay.HasNoEffect(outcome) && Find(write.Tables, write.Entity) is { NotesWorkUnderWay: true })
-        {
-            Receipts.NoteNoEffect(write.Tables, write.Entity, outcome.Origin.Receipt.Span);
-        }
-    }
+    public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids) => SharedReceipts.NoteIfIgnored(write, outcome);
 
     public override void OnDelete(in EntityWrite write)
     {
@@ -148,6 +140,22 @@ internal sealed class PutBacksFeature : Feature
     {
         tables.ChangeCatalog().HasPutBacks = true;
         tables.Put(KeyOf(entity), row);
+    }
+
+    /// <summary>
+    /// A step makes a request again. The answer to its first time may have come since the put-back, when no step waited for it. The receipt of that
+    /// one must not swallow the answer for which the step waits now.
+    /// </summary>
+    private static void ExpectAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, PutBackRow row, OwedItem request)
+    {
+        if (request.Call is { AnswerToken: not 0, Message.StepTag: not 0 } && context.MachineVersion >= EntityRequests.KeptStateVersion)
+        {
+            var answer = new OwedItem { Id = EffectIds.OfAnswer(request.Id), ClosedReceipts = ClosedReceiptsOf(row) };
+            if (Receipts.Find(tables, entity, EffectIds.ReceiptOf(answer).Span) is not null)
+            {
+                request.ClosedAnswerReceipts = SecondClosedReceiptsOf(row);
+            }
+        }
     }
 
     private static void Begin(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, ulong token)

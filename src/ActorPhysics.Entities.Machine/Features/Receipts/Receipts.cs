@@ -92,14 +92,11 @@ internal static class Receipts
         }
     }
 
-    public static void NoteNoEffect(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> name)
-    {
-        if (Find(tables, entity, name) is { } receipt)
-        {
-            receipt.HadNoEffect = true;
-            tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, name), receipt);
-        }
-    }
+    /// <summary>
+    /// Keeps a queued message of an entity to itself from its handler. Its delivery may have begun, or may wait for longer than other receipts last.
+    /// </summary>
+    public static void RuleOut(in EntityWrite write, OwedItem own, CallReply reply) =>
+        Record(write.Tables, write.Entity, write.Row, new Origin { Receipt = EffectIds.ReceiptOf(own) }, reply, write.Context, isKept: true);
 
     /// <summary>Stores an entity's row without the replies that nobody can ask for any more.</summary>
     public static void SaveRow(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row)

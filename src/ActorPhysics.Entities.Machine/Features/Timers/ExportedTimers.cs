@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -51,6 +52,11 @@ internal static class ExportedTimers
             timer.HeadStartMs = ExportedHeadStarts.PutBack(tables, context, timer.HeadStartMs, overdueMs);
             timer.FirstRun = FirstRuns.OfPutBack(context, timer.FirstRun, timer.HeadStartMs);
             TimerRows.Replace(tables, entity, timer, context.Time);
+            if (context.MachineVersion >= EntityRequests.UndoneMessagesVersion && tables.Queues.Find(OwedQueues.Timers) is { Dead: > 0 })
+            {
+                // The firing that was given up comes again.
+                DeadLetters.Remove(tables, OwedKeys.Dead(EffectIds.OfFiring(entity, timer).Span, entity));
+            }
         }
     }
 
