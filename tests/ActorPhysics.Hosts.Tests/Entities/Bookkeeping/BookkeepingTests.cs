@@ -9,6 +9,7 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 /// A service with timers, messages, processes, children, logged and limited calls, jobs, a schedule and erasures is restored, put back, resharded
 /// and deployed at random moments.
 /// The provider never sees one charge under two keys or two charges under one, no money is lost, and no erased text returns unreported.
+/// A subscription gets each answer once, and only after its request.
 /// </summary>
 /// <remarks>
 /// The property exempts these cases, and no others:

@@ -32,6 +32,20 @@ internal sealed class Inspector(Site site)
         }
     }
 
+    public Task UntilAllRenewalsAreDueAsync() =>
+        HostCluster.UntilAsync(async () => (await ListAsync<SubscriptionState>("subscription")).TrueForAll(each => each.Value.RenewalsLeft == 0));
+
+    public Task UntilDrainedAsync(string destination) => HostCluster.UntilAsync(async () =>
+        JsonNode.Parse(await site.OutboxAsync("--json"))!["queues"]!.AsArray()
+            .All(queue => $"{queue!["name"]}" != destination || (long)queue["pending"]! == 0));
+
+    public async Task<string[]> ReadUnsettledSubscriptionsAsync() =>
+    [
+        .. from each in await ListAsync<SubscriptionState>("subscription")
+           where each.Value is not { Unpaid.Count: 0, StrayAnswers: 0 }
+           select $"subscription/{each.Key} lacks {each.Value.Unpaid.Count} answers, and has had {each.Value.StrayAnswers} too many",
+    ];
+
     public async Task<string[]> ReadBookedChargesAsync() => [.. (await ListAsync<LedgerState>("ledger")).SelectMany(each => each.Value.Charges)];
 
     public async Task<Coin[]> ReadCoinsAsync() =>

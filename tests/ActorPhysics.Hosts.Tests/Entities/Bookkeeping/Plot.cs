@@ -26,7 +26,8 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
             await _clients.SendRequestsAsync();
             await BackUpAsync(toFile: round % 2 == turnOfFiles);
             await _clients.SendRequestsAsync();
-            foreach (Func<Task> act in random.Shuffled<Func<Task>>([RestoreAsync, PutBackAsync, ReshardAsync, ChangeBuildAsync]))
+            bool amidWork = round % 2 == 1;
+            foreach (Func<Task> act in random.Shuffled<Func<Task>>([RestoreAsync, () => PutBackAsync(amidWork), ReshardAsync, ChangeBuildAsync]))
             {
                 await site.OutboxAsync("resume", "--all");
                 await (random.OneIn(4) ? AuditAsync() : UntilSomeAreChargedAsync());
@@ -69,15 +70,27 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         await _clients.GoBackAsync(backup, promises, provider.ChargesFrom(backup.Cluster));
     }
 
-    private async Task PutBackAsync()
+    private async Task PutBackAsync(bool amidWork)
     {
         Backup backup = _backups[PickBackup()].Backup;
-        log($"put back from {backup}");
+        log($"put back from {backup}{(amidWork ? " while the provider hangs" : "")}");
 
         // The number of exported lines depends on timing, and must not shift the later draws.
         var putBack = new PutBack(site, backup, new Random(random.Next()), log);
-        await putBack.RepeatWorkAsync();
+        await (amidWork ? RepeatAmidWorkAsync(putBack) : putBack.RepeatWorkAsync());
         await putBack.TryErasedAsync(_clients.Erased.Select(Clients.NameOf));
+    }
+
+    /// <summary>The second put-back meets the pending calls of the first, whose answers come before any timer has repeated them.</summary>
+    private async Task RepeatAmidWorkAsync(PutBack putBack)
+    {
+        await site.OutboxAsync("pause", Provider.Cards);
+        await putBack.RepeatWorkAsync();
+        await _inspector.UntilAllRenewalsAreDueAsync();
+        await site.OutboxAsync("pause", "--timers");
+        await putBack.RepeatWorkAsync();
+        await site.OutboxAsync("resume", Provider.Cards);
+        await _inspector.UntilDrainedAsync(Provider.Cards);
     }
 
     private Task ReshardAsync()
@@ -126,7 +139,8 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
             FoundTexts = await _inspector.ReadTextsAsync(_clients.Erased),
         };
         log($"{evidence.Attempts.Count} attempts under {evidence.Attempts.Distinct().Count()} keys");
-        string[] violations = [.. Judge.FindViolations(evidence).Except(_violations, StringComparer.Ordinal)];
+        string[] found = [.. Judge.FindViolations(evidence), .. await _inspector.ReadUnsettledSubscriptionsAsync()];
+        string[] violations = [.. found.Except(_violations, StringComparer.Ordinal)];
         Array.ForEach(violations, violation => log($"VIOLATION: {violation}"));
         _violations.AddRange(violations);
     }

@@ -47,12 +47,16 @@ public sealed class WorkUnderWayTests
         await cluster.SucceedsAsync("outbox", "resume", "cards");
         await HostCluster.UntilAsync(async () => _keys.Count >= 2 && await PendingAsync(cluster, "cards") == 0);
         await PutBackAsync(cluster, "wallet", backup);
+        await HostCluster.UntilAsync(async () => await PendingAsync(cluster, "$entity") == 0);
+        Assert.Contains("A put-back has undone", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
+        Assert.Contains("1 stay dead", (await cluster.RunAsync("outbox", "requeue", "--all")).Output, StringComparison.Ordinal);
         await cluster.SucceedsAsync("outbox", "resume", "--timers");
 
         OrderState order = await entities.States<OrderState>().WaitForEndAsync("a").WaitAsync(CommandLine.Patience);
         await HostCluster.UntilAsync(async () => _keys.Count >= 4 && await PendingAsync(cluster) == 0);
         WalletState wallet = (await entities.States<WalletState>().GetAsync("a"))!;
         Assert.Equal(("Paid", 0, 1, 2), (order.Step, order.Refunds, wallet.Credits, _keys.Distinct().Count()));
+        Assert.DoesNotContain("wallet", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
     }
 
     private static async Task<long> PendingAsync(HostCluster cluster, string? only = null) =>
@@ -115,6 +119,6 @@ public sealed class WorkUnderWayTests
         public void Handle(Break _) => State.IsBroken = true;
 
         public void Handle(Answer<Debit, string> _) =>
-            State.Credits += State is { HasCharged: true, IsBroken: false } ? 1 : throw new InvalidOperationException("It is not ready.");
+            State.Credits += State.IsBroken ? throw new InvalidOperationException("It is broken.") : 1;
     }
 }

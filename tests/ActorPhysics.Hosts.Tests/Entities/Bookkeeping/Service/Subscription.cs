@@ -9,9 +9,13 @@ public sealed record Renew(int Number, Subscribe Terms);
 public sealed class SubscriptionState
 {
     public int RenewalsLeft { get; set; }
+
+    public HashSet<string> Unpaid { get; set; } = [];
+
+    public int StrayAnswers { get; set; }
 }
 
-/// <summary>Charges from a chain of timers.</summary>
+/// <summary>Charges from a chain of timers, and books only the answers that it waits for.</summary>
 public sealed class Subscription<TBuild> : Entity<SubscriptionState>
     where TBuild : IBuild
 {
@@ -25,11 +29,22 @@ public sealed class Subscription<TBuild> : Entity<SubscriptionState>
             Call(Provider.Cards, new Announce(name));
         }
 
+        State.Unpaid.Add(name);
         Call(Provider.Cards, new Charge(name));
         PlanRenewalAfter(renew.Number, renew.Terms);
     }
 
-    public void Handle(Answer<Charge, string> answer) => Send<Ledger>(Ledger.Main, Book.Of(answer));
+    public void Handle(Answer<Charge, string> answer)
+    {
+        if (State.Unpaid.Remove(answer.Request.Name))
+        {
+            Send<Ledger>(Ledger.Main, Book.Of(answer));
+        }
+        else
+        {
+            State.StrayAnswers++;
+        }
+    }
 
     private void PlanRenewalAfter(int number, Subscribe terms)
     {
