@@ -67,7 +67,7 @@ internal sealed class PutBackWallet
         string name = item.Call.Message.Name;
         if (name == GivesUp)
         {
-            return AttemptResult.Dead("It throws.");
+            return AttemptResult.Dead($"{name} throws.");
         }
 
         if (name == Postpones)

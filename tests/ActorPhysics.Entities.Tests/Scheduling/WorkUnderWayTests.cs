@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
@@ -202,6 +203,35 @@ public sealed class WorkUnderWayTests
 
         Assert.Equal(["due", "Charge"], _wallet.Handled);
         Assert.Equal(0, _wallet.DeadLetters);
+    }
+
+    [Theory]
+    [InlineData("due", 0)]
+    [InlineData("due", 3_600_000)]
+    [InlineData("Pay", 0)]
+    public void A_letter_waits_while_the_work_before_it_is_given_up(string givenUp, ulong periodMs)
+    {
+        _wallet.Handlers["Pay"] = () => Sending(Call(Cards));
+        PutBack line = ExportTimer(Message(Key, "Pay"), periodMs);
+        _wallet.GivesUp = "Charge";
+        _wallet.Run();
+        _wallet.PutBack(line);
+        _wallet.GivesUp = givenUp;
+        _wallet.Run();
+        _wallet.GivesUp = null;
+        _wallet.Handlers.Remove("Pay");
+
+        Assert.True(Requeue("Charge") is { Changed: 0, InDoubt: 1 });
+        Assert.Equal(1, Requeue(givenUp).Changed);
+        Assert.True(Requeue("Charge") is { Changed: 0, InDoubt: 1 });
+        _wallet.Run();
+        Assert.Equal(1, Requeue("Charge").Changed);
+        _wallet.Run();
+
+        Assert.Equal(["due", "Pay", "Charge"], _wallet.Handled);
+
+        DeadLetterChange Requeue(string name) =>
+            Shard.Machine.ChangeDead(new DeadLetterFilter { Reason = name }, DeadLetterAction.Requeue, after: null, new LogTime(Shard.Now));
     }
 
     [Fact]

@@ -31,6 +31,7 @@ internal static class DeadLetters
         dead.IsAnswered = end.HasLostReply;
         tables.Put(key, DeadLetterErasures.IsOfErased(tables, key, dead) ? DeadLetterErasures.WithoutData(dead) : dead);
         tables.Queues.Change(item.Queue).Dead++;
+        UndoneMessages.CountLetter(tables, entity, item, change: 1);
     }
 
     /// <summary>The letter lacks the request and its step's tag, since it is only there to be seen and dropped.</summary>
@@ -49,6 +50,7 @@ internal static class DeadLetters
         {
             tables.Store.Delete(key);
             tables.Queues.Change(dead.Item.Queue).Dead--;
+            UndoneMessages.CountLetter(tables, EntityKeys.EntityOf(key), dead.Item, change: -1);
         }
     }
 

@@ -43,7 +43,7 @@ internal static class SharedReceipts
         }
     }
 
-    /// <summary>Call when a send is made. If its queued first answer or copy has been handled by now, the repeat does not share its receipt.</summary>
+    /// <summary>Call when a send is made. If its first answer or copy has been handled by now, the repeat does not share its receipt.</summary>
     public static void ForgetIfHandled(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, OwedItem repeat)
     {
         foreach (ByteString id in (ByteString[])[repeat.Id, EffectIds.OfAnswer(repeat.Id)])

@@ -81,6 +81,19 @@ internal static class UndoneMessages
         RemoveLetter(tables, entity, EffectIds.OfLateAnswer(repeat.Id));
     }
 
+    /// <summary>Call when a dead letter is added or removed. The repeated work goes on if one of its own letters is requeued.</summary>
+    public static void CountLetter(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item, int change)
+    {
+        // The answer to an undone request has never been queued, and so has no renewed receipt.
+        if (item is { FirstRun: not null } and ({ Queue: OwedQueues.Timers } or { Queue: OwedQueues.Messages, ClosedReceipts: not 0 })
+            && entity.SequenceEqual(item.Call.Key.Span) && PutBacksFeature.Find(tables, entity) is { KeepsUndoneMessages: true } row
+            && item.Number > row.Clock)
+        {
+            row.DeadRepeats += change;
+            PutBacksFeature.Save(tables, entity, row);
+        }
+    }
+
     /// <summary>
     /// The count in the receipt that a repeat of the letter would have. Null unless an entity has owed the letter to itself since before its last
     /// put-back.
@@ -103,10 +116,11 @@ internal static class UndoneMessages
         string root = EffectIds.RootOf(dead.Item.Id);
         List<TimerRow> timers = TimerRows.ReadAll(tables, entity, MaxExamined);
         OwedItem[] pending = [.. OwedListing.ReadPendingOf(tables, key).Take(MaxExamined)];
-        return timers.Count == MaxExamined || pending.Length == MaxExamined || ArrivingTimers.Exist(tables, entity)
+        return timers.Count == MaxExamined || pending.Length == MaxExamined
+            || ArrivingTimers.Exist(tables, entity) || PutBacksFeature.Find(tables, entity) is { DeadRepeats: > 0 }
             || timers.Exists(timer => timer.FirstRun is not null && EffectIds.RootOf(timer.Cause) == root)
             || pending.Any(item => item is { FirstRun: not null, IsUndone: false } && EffectIds.RootOf(item.Id) == root
-                && WorkUnderWay.ComesBack(tables, key, item));
+                && (item.Queue == OwedQueues.Timers || WorkUnderWay.ComesBack(tables, key, item)));
     }
 
     private static bool IsOwnMessage(ReadOnlySpan<byte> entity, DeadRow dead) =>

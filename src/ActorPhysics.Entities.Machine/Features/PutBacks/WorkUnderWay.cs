@@ -36,6 +36,7 @@ internal static class WorkUnderWay
             // Staged timers are too many to be read here, so anything may follow from them.
             MarkWorkOfHandlers(write, row, pending, awaited, hasStagedTimers ? null : RootsOfRepeatedWork(write, back, pending));
             RuleOutRequeuedFirings(write, back, owed);
+            (row.Clock, row.DeadRepeats) = (tables.Clock, 0);
         }
 
         foreach (OwedItem item in back.AsOf == 0 ? [] : pending.Where(IsOfStep))
