@@ -103,7 +103,8 @@ internal static class EntityCommands
     /// <summary>
     /// Stores a refusal as the receipt of a message, unless it has one. A message that is given up then has certainly not taken effect.
     /// </summary>
-    public static Verdict Close(EntityTables tables, in ApplyContext context, ByteString key, Origin message)
+    /// <param name="reason">For a leader that attempts the message again, because the former one could not store its dead letter.</param>
+    public static Verdict Close(EntityTables tables, in ApplyContext context, ByteString key, Origin message, string reason)
     {
         EntityRow row = tables.Rows.ReadHead(key.Span);
         if (Receipts.FirstReply(tables, key.Span, row, message, out _) is { } first)
@@ -116,7 +117,9 @@ internal static class EntityCommands
             };
         }
 
-        Receipts.Record(tables, key.Span, row, message, new CallReply { Kind = ReplyKind.Refused, Reason = "It was given up." }, context);
+        // The reason may quote data that has been erased.
+        reason = reason.Length == 0 || Tombstones.Find(tables, key.Span) is not null ? DeadLetters.UnknownReason : reason;
+        Receipts.Record(tables, key.Span, row, message, new CallReply { Kind = ReplyKind.Refused, Reason = reason }, context);
         return Verdict.Done;
     }
 

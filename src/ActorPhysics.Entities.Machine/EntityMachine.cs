@@ -85,7 +85,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         {
             { Commit: { } commit } when context.IsDecided && LaterErasures.TryCommitOvertaken(Tables, context, request.Key, commit) => Verdict.Done,
             { Commit: { } commit } => EntityCommands.Commit(Tables, context, request.Key, commit),
-            { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
+            { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message, request.CloseReason),
             { EraseResult: { } link } => TransactionResults.Erase(Tables, context, request.Key, link),
             { GateMessage: { } message } => GateMessages.Apply(Tables, context, request.Key, message),
             { PutBackPage: { } page } => PutBacksFeature.Apply(Tables, context, request.Key.Span, page),

@@ -130,7 +130,7 @@ internal sealed class DeadLetterCommands
             Console.WriteLine(
                 $"{inDoubt} stay dead, because they may have taken effect, and would then do so twice. 'actorphysics outbox --dead' says why. "
                 + "Check their entities and your providers' records, then drop them or requeue them with --force. "
-                + "What a put-back has undone needs no force once its entity has repeated its work.");
+                + "If an entity is still repeating work after a put-back, do neither, and requeue its letters again later.");
         }
     }
 }

@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -33,6 +34,9 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 
     /// <summary>Whether the shard's version can store attempts and checkpoints.</summary>
     public bool CanLogAttempts { get; init; }
+
+    /// <summary>Whether the shard's version can store why a message is given up, ahead of its dead letter.</summary>
+    public bool CanStoreCloseReasons { get; init; }
 
     /// <summary>Whether a commit of this entity can settle what the shard owes it.</summary>
     public Func<ByteString, bool> IsLocal { get; init; } = static _ => false;
@@ -128,6 +132,14 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     /// <summary>What the receiver of a message learns of it.</summary>
     public Origin ToOrigin() =>
         new() { Receipt = EffectIds.ReceiptOf(Item), SentAt = Item.SentAt, HeadStartMs = HeadStartMs, FirstRun = Item.FirstRun };
+
+    /// <summary>The command that rules out every copy of a message. Another receiver gets no reason, which the sender's erasure would miss.</summary>
+    public EntityRequest ToClose(string reason) => new()
+    {
+        Key = Item.Call.Key,
+        Close = RepeatedWork.WithoutFirstRun(ToOrigin()),
+        CloseReason = view.CanStoreCloseReasons && Owner.SequenceEqual(Item.Call.Key.Span) ? reason : "",
+    };
 
     public void CreateRecord()
     {

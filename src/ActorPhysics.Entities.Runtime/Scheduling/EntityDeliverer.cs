@@ -56,7 +56,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             result = AttemptResult.Failed(DeadLetters.Describe(item, fault.Message)) with { Fault = fault };
         }
 
-        result = await GiveUpIfDueAsync(attempt, call, result).ConfigureAwait(false);
+        result = await GiveUpIfDueAsync(attempt, result).ConfigureAwait(false);
         result.Settlement.DoubtsRun = attempt.Followers.Count > 0;
         return result;
     }
@@ -90,7 +90,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             case ReplyKind.Done:
                 return AttemptResult.Done();
             case ReplyKind.Refused:
-                return AttemptResult.Dead(DeadLetters.Describe(item, reply.Reason));
+                return AttemptResult.Dead(DescribeRefusal(item, reply.Reason));
             case ReplyKind.NoRoom:
                 return SentAt(AttemptResult.Postponed(), Math.Min(reply.Time, attempt.BeganAt.UnixMilliseconds));
             case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
@@ -110,6 +110,14 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 return SentAt(failed, began);
         }
     }
+
+    /// <summary>The refusal may be that of an earlier attempt which gave the message up, and whose end was lost.</summary>
+    private static string DescribeRefusal(OwedItem item, string reason) => reason switch
+    {
+        DeadLetters.UnknownReason when item.LastFailure.Length > 0 => DeadLetters.Describe(item, $"{reason} It had failed so: {item.LastFailure}"),
+        _ when reason.StartsWith(DeadLetters.Describe(item, ""), StringComparison.Ordinal) => reason,
+        _ => DeadLetters.Describe(item, reason),
+    };
 
     private static AttemptResult GiveUpInDoubt(OwedItem item, string reason)
     {
@@ -174,22 +182,22 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         }
 
         RunReplies replies = RunReplies.Parser.ParseFrom(response.Result.Span);
-        AttemptResult result = await GiveUpIfDueAsync(head, call, ResultOf(head, replies.Rows[0])).ConfigureAwait(false);
+        AttemptResult result = await GiveUpIfDueAsync(head, ResultOf(head, replies.Rows[0])).ConfigureAwait(false);
         result.Settlement.DoubtsRun = replies.IsIncomplete || EntityCaller.HasOpenCopies(response);
         List<AttemptResult> followers = [];
-        foreach ((Attempt follower, EntityCall sent, CallReply reply) in head.Followers.Zip(call.Followers.Rows, replies.Rows.Skip(1)))
+        foreach ((Attempt follower, CallReply reply) in head.Followers.Zip(replies.Rows.Skip(1)))
         {
             // Only as the head of its lane does a message know whether it is in doubt.
             if (reply.Kind != ReplyKind.TooOld)
             {
-                followers.Add(await GiveUpIfDueAsync(follower, sent, ResultOf(follower, reply)).ConfigureAwait(false));
+                followers.Add(await GiveUpIfDueAsync(follower, ResultOf(follower, reply)).ConfigureAwait(false));
             }
         }
 
         return result with { Followers = followers };
     }
 
-    private async ValueTask<AttemptResult> GiveUpIfDueAsync(Attempt attempt, EntityCall call, AttemptResult result)
+    private async ValueTask<AttemptResult> GiveUpIfDueAsync(Attempt attempt, AttemptResult result)
     {
         bool givesUp = result.Settlement is { Kind: SettlementKind.Dead, IsInDoubt: false }
             || (result.Outcome == DeliveryOutcome.Failed && attempt.IsLast);
@@ -198,7 +206,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             return result;
         }
 
-        return attempt.Item.Call.Origin is null ? await CloseAsync(attempt, call, result).ConfigureAwait(false) : GiveUpTimer(attempt, result);
+        return attempt.Item.Call.Origin is null ? await CloseAsync(attempt, result).ConfigureAwait(false) : GiveUpTimer(attempt, result);
     }
 
     /// <summary>False once an operator has requeued the message.</summary>
@@ -252,11 +260,11 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
     }
 
     /// <summary>A message is given up only once its receiver has ruled out every copy. A requeue can then deliver it at any age.</summary>
-    private async Task<AttemptResult> CloseAsync(Attempt attempt, EntityCall call, AttemptResult last)
+    private async Task<AttemptResult> CloseAsync(Attempt attempt, AttemptResult last)
     {
         try
         {
-            var close = new EntityRequest { Key = call.Key, Close = RepeatedWork.WithoutFirstRun(call.Origin) };
+            EntityRequest close = attempt.ToClose(last.Settlement.Reason);
             Reply<ReadOnlyMemory<byte>> verdict =
                 await caller.AskShardAsync(close, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
             return (Verdict)verdict.Result.Span[0] switch

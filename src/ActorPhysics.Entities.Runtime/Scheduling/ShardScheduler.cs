@@ -195,6 +195,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             Tenants = _runtime.Caller.Tenants,
             FailuresOf = term.Services.FailuresOf,
             CanLogAttempts = CanLog,
+            CanStoreCloseReasons = _replica.Engine.State.MachineVersion >= EntityRequests.UndoneMessagesVersion,
             IsLocal = entity => CanLog && _replica.Ownership?.Owns(entity.Span) != false,
             MaxRunBytes = Math.Min(MaxRunBytes, _node.Options.Limits.MaxCommandBytes / 2),
             IsDraining = _runtime.Drain.HasBegun,

@@ -134,7 +134,8 @@ internal static class EntityRequests
     {
         request = Parse(Requests, encoded);
         bool hasKey = TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
-        bool hasStrayFlag = request is { Feed: null } and ({ OmitsStates: true } or { ReadsEvents: true });
+        bool hasStrayFlag = request is { Feed: null } and ({ OmitsStates: true } or { ReadsEvents: true })
+            or { Close: null, CloseReason.Length: > 0 };
         return request is not null && isQuery != IsCommand(request) && !hasStrayFlag && request.OperationCase switch
         {
             Operation.Close => hasKey && request.Close is { Caller: 0, Receipt.IsEmpty: false } && IsValid(request.Close),
@@ -200,7 +201,8 @@ internal static class EntityRequests
             version = Math.Max(version, HasPackedCall(outcome) || LimitKeys.AreIn(outcome) ? LongCallsVersion : needed);
         }
 
-        return RepeatedWork.HasFirstRun(command) ? FirstRunsVersion
+        return command.CloseReason.Length > 0 ? UndoneMessagesVersion
+            : RepeatedWork.HasFirstRun(command) ? FirstRunsVersion
             : command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion
             : version;
     }

@@ -20,6 +20,9 @@ internal sealed class PutBackWallet
     /// <summary>The names of the timers and messages that the wallet has handled since its last put-back.</summary>
     public List<string> Handled { get; } = [];
 
+    /// <summary>Those among the handled messages.</summary>
+    public List<ServiceAnswer> Answers { get; } = [];
+
     /// <summary>The name of a timer or message whose handler throws until it is given up.</summary>
     public string? GivesUp { get; set; }
 
@@ -41,6 +44,7 @@ internal sealed class PutBackWallet
         Shard.Wait(1);
         Assert.Equal(Verdict.Done, Shard.Commit(Key, new Outcome { PutBack = line }));
         Handled.Clear();
+        Answers.Clear();
     }
 
     /// <summary>Lets a second pass, and does all work that is due outside of the paused queues.</summary>
@@ -81,6 +85,7 @@ internal sealed class PutBackWallet
         if (Shard.Commit(receiver, outcome) == Verdict.Done && receiver == Key)
         {
             Handled.Add(name);
+            Answers.AddRange(item.Call.Message.Answer is { } answer ? [answer] : []);
         }
 
         return new AttemptResult(new Settlement { Answer = Questions.IsQuestion(item) ? new ServiceAnswer() : null }, DeliveryOutcome.Delivered);

@@ -37,6 +37,8 @@ public sealed class WorkUnderWayTests
 
     private TestShard Shard => _wallet.Shard;
 
+    private string ReasonOfLetter => Assert.Single(OwedListing.ReadDead(Shard.Machine.Tables)).Reason;
+
     [Theory]
     [MemberData(nameof(Cases))]
     public void The_work_is_handled_once_and_in_its_order(string kind, bool comesFirst, int putBacks)
@@ -161,7 +163,7 @@ public sealed class WorkUnderWayTests
         _wallet.Handlers.Remove("due");
         _wallet.Run();
         Assert.Equal(["due"], _wallet.Handled);
-        Assert.Contains("A put-back has undone", Assert.Single(OwedListing.ReadDead(Shard.Machine.Tables)).Reason, StringComparison.Ordinal);
+        Assert.Contains("A put-back has undone", ReasonOfLetter, StringComparison.Ordinal);
 
         Assert.Equal(1, Shard.ChangeDead(DeadLetterAction.Requeue).Changed);
         _wallet.Run();
@@ -199,6 +201,7 @@ public sealed class WorkUnderWayTests
         _wallet.PutBack(line);
 
         Assert.True(Shard.ChangeDead(DeadLetterAction.Requeue) is { Changed: 0, InDoubt: 1 });
+        Assert.EndsWith("requeue it afterwards if it stays.", ReasonOfLetter, StringComparison.Ordinal);
         _wallet.Run();
 
         Assert.Equal(["due", "Charge"], _wallet.Handled);
@@ -300,6 +303,50 @@ public sealed class WorkUnderWayTests
 
         Assert.Equal(["Charge"], _wallet.Handled);
         Assert.Equal((0, false), (_wallet.DeadLetters, _wallet.HasNotes));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_awaited_call_is_made_again_if_the_undone_work_has_cancelled_it(bool hasEnded)
+    {
+        Shard.Commit(Key, Sending(new Send(Call(Cards)) { Name = "pay" }));
+        PutBack line = Shard.Export(Key);
+        Attempt running = Assert.Single(Shard.Plan());
+        AttemptResult cancelled = new(Sends.SettlementOf(running.Item, Ending.Cancelled, mayHaveHappened: true), DeliveryOutcome.Failed);
+        Shard.Commit(Key, Sending(new Send { Cancel = "pay" }));
+        if (hasEnded)
+        {
+            Shard.End(running, cancelled);
+            _wallet.Run(Messages);
+        }
+
+        _wallet.PutBack(line);
+        if (!hasEnded)
+        {
+            Shard.End(running, cancelled);
+        }
+
+        _wallet.Run();
+
+        Assert.False(Assert.Single(_wallet.Answers).IsCancelled);
+        Assert.Equal((0, false), (_wallet.DeadLetters, _wallet.HasNotes));
+    }
+
+    [Fact]
+    public void An_awaited_call_keeps_its_name_when_its_undone_replacement_ends()
+    {
+        _wallet.Handlers["Charge"] = () => Sending(new Send(Call("bank", "Transfer")) { Name = "pay" });
+        Shard.Commit(Key, Sending(new Send(Call(Cards)) { Name = "pay" }));
+        PutBack line = Shard.Export(Key);
+        _wallet.Run("bank");
+        _wallet.PutBack(line);
+        _wallet.Handlers.Clear();
+        _wallet.Run(Cards);
+
+        Shard.Commit(Key, Sending(new Send { Cancel = "pay" }));
+
+        Assert.Equal(Ending.Cancelled, OwedListing.ReadAll(Shard.Machine.Tables).Single(item => item.Queue == Cards).Ending);
     }
 
     [Fact]

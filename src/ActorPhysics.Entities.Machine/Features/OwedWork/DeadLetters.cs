@@ -10,6 +10,9 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The timers, messages and calls that were given up, by their ids.</summary>
 internal static class DeadLetters
 {
+    /// <summary>It decides replicated state, so it cannot change.</summary>
+    public const string UnknownReason = "It was given up.";
+
     private const int LongestReason = 300;
     private const int RowsPerStep = 1000;
     private const int BytesPerStep = 8 * 1024 * 1024;

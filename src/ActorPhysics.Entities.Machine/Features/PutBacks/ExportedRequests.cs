@@ -52,14 +52,14 @@ internal static class ExportedRequests
         foreach (AwaitedWork work in awaited)
         {
             OwedItem item = ItemOf(write, work);
-            if (!coming.Add(AnswerIdOf(item)))
-            {
-                continue;
-            }
-
             if (row.KeepsUndoneMessages)
             {
                 UndoneMessages.Supersede(write.Tables, write.Entity, item);
+            }
+
+            if (!coming.Add(AnswerIdOf(item)))
+            {
+                continue;
             }
 
             if (StepsFeature.IsAnswer(item))

@@ -12,10 +12,12 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class UndoneMessages
 {
+    /// <summary>Follows the reason in a listing, and is not stored.</summary>
+    public const string WaitsForRepeat = " Its entity is still repeating work after a put-back, so requeue it afterwards if it stays.";
+
     // These decide replicated state, so they cannot change.
     private const int MaxExamined = 256;
-    private const string Reason = "A put-back has undone the work that it follows from. The letter goes away if that work is repeated. "
-        + "If it stays, requeue it to deliver it, or drop it.";
+    private const string Reason = "A put-back has undone the work that it follows from. The letter goes away if that work is repeated.";
 
     /// <summary>Call before a put-back changes the mark of a handler's request or of an entity's own message.</summary>
     public static void NoteChange(in EntityWrite write, OwedItem item, bool isUndone)

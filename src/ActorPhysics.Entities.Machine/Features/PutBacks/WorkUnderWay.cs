@@ -24,7 +24,7 @@ internal static class WorkUnderWay
         (EntityTables tables, ByteString entity) = (write.Tables, write.Key);
         OwedItem[] owed = [.. OwedListing.ReadPendingOf(tables, entity)];
         OwedItem[] pending = [.. owed.Where(item => ComesBack(tables, entity, item))];
-        var awaited = new AwaitedAnswers([.. back.Awaited.Select(work => ExportedRequests.AnswerIdOf(work, entity))], [.. pending.Select(IdOf)]);
+        var awaited = new AwaitedAnswers(write, back, pending);
         row.KeepsUndoneMessages = write.Context.MachineVersion >= EntityRequests.UndoneMessagesVersion;
         row.SharesReceipts = !row.KeepsUndoneMessages;
         if (row.SharesReceipts)
@@ -34,7 +34,7 @@ internal static class WorkUnderWay
         else
         {
             // Staged timers are too many to be read here, so anything may follow from them.
-            MarkWorkOfHandlers(write, row, pending, awaited, hasStagedTimers ? null : RootsOfRepeatedWork(write, back, pending));
+            MarkWorkOfHandlers(write, row, pending, awaited, hasStagedTimers ? null : RootsOfRepeatedWork(write, back, awaited));
             RuleOutRequeuedFirings(write, back, owed);
             (row.Clock, row.DeadRepeats) = (tables.Clock, 0);
         }
@@ -63,22 +63,16 @@ internal static class WorkUnderWay
         && StepRequestsFeature.RangesOf(row).Any(range =>
             range.From <= dead.Item.Number && dead.GivenUpAt <= range.To >> StreamRequests.ClockCounterBits);
 
-    private static ByteString IdOf(OwedItem item) => item.Id;
-
     /// <summary>A child runs on through a put-back, so its parent has other means for it.</summary>
     private static bool IsOfStep(OwedItem item) =>
         item.Call.Message is { StepTag: not 0, Name: not StepItems.StartMessage } message && message.Name != StartedMessage;
 
     /// <summary>A timer that is not due yet has caused nothing, and neither has an answer that is still to come.</summary>
-    private static HashSet<string> RootsOfRepeatedWork(in EntityWrite write, PutBack back, OwedItem[] pending)
+    private static HashSet<string> RootsOfRepeatedWork(in EntityWrite write, PutBack back, AwaitedAnswers awaited)
     {
-        (ByteString entity, ulong now) = (write.Key, write.Context.Time.UnixMilliseconds);
-        HashSet<ByteString> coming = [.. pending.Where(static item => !item.IsAnswered).Select(ExportedRequests.AnswerIdOf)];
-        return
-        [
-            .. back.Timers.Where(timer => timer.Due <= now || timer.FirstRun is not null).Select(static timer => EffectIds.RootOf(timer.Cause)),
-            .. back.Awaited.Select(work => ExportedRequests.AnswerIdOf(work, entity)).Where(id => !coming.Contains(id)).Select(EffectIds.RootOf),
-        ];
+        ulong now = write.Context.Time.UnixMilliseconds;
+        IEnumerable<TimerRow> overdue = back.Timers.Where(timer => timer.Due <= now || timer.FirstRun is not null);
+        return [.. overdue.Select(static timer => timer.Cause).Concat(awaited.FindFetchedAgain()).Select(EffectIds.RootOf)];
     }
 
     /// <param name="repeatedRoots">Null if they are unknown.</param>
@@ -126,17 +120,5 @@ internal static class WorkUnderWay
         {
             Receipts.RuleOut(write, item, new CallReply());
         }
-    }
-
-    /// <param name="Ids">Of the answers that the line's state waits for.</param>
-    /// <param name="Queued">The ids of the entity's pending items.</param>
-    private sealed record AwaitedAnswers(HashSet<ByteString> Ids, HashSet<ByteString> Queued)
-    {
-        /// <summary>
-        /// Null unless the line awaits the item. A question whose time-out was handled is asked again, so its late reply belongs to the undone
-        /// history.
-        /// </summary>
-        public bool? FindIsUndone(OwedItem item) =>
-            ExportedRequests.AnswerIdOf(item) is var answer && Ids.Contains(answer) ? item.IsAnswered && !Queued.Contains(answer) : null;
     }
 }
