@@ -5,7 +5,9 @@ using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
-/// <summary>A leader gives a message up, and is deposed before it has stored the dead letter. The next one learns of that from the receiver.</summary>
+/// <summary>
+/// A leader gives a message up, and is deposed before it has stored the dead letter. The next one learns of that from the receiver.
+/// </summary>
 public sealed class LostReasonTests
 {
     private const string Wallet = "wallet/a";
