@@ -248,6 +248,11 @@ internal sealed class Batch(
                 KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
             }
 
+            if (source.SkipsPeriods)
+            {
+                runtime.Types.SubjectWarnings.CheckSkip(outcome, known, services.Flows.Logger);
+            }
+
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);
             outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
             outcome.FitTo(MachineVersion, State.Bytes);

@@ -19,6 +19,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
 
     public ulong DueOfFiring { get; init; }
 
+    /// <inheritdoc cref="WorkSource.SkipsPeriods"/>
+    public bool SkipsPeriods { get; init; }
+
     public RestoreHistory Restores { get; init; }
 
     /// <inheritdoc cref="RepeatedWaits.HeadStartOfDelay"/>
@@ -33,12 +36,10 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     public static EntityMarks Read(EntityTables tables, ReadOnlySpan<byte> entity, List<PendingCall> batch, int machineVersion, LogTime now)
     {
         TimerRow? timer = batch is [{ Origin: { TimerToken: not 0 } origin }, ..] ? TimerRows.FindAwaited(tables, entity, origin) : null;
-        EntityMarks marks = timer is null
-            ? default
-            : new EntityMarks { Firing = EffectIds.OfFiring(entity, timer), HeadStartOfFiring = HeadStart.Of(tables, timer, now) };
+        EntityMarks marks = timer is null ? default : OfFiring(tables, entity, timer, now);
         if (batch.Exists(static each => each.IsDelivery || each.Call.Repair is not null))
         {
-            marks = marks with { DueOfFiring = timer?.Due ?? 0, Restores = RestoreHistory.Read(tables, entity, machineVersion, now) };
+            marks = marks with { Restores = RestoreHistory.Read(tables, entity, machineVersion, now) };
         }
 
         if (batch.TrueForAll(static each => each.Call is { Queued: null, Repair: null }))
@@ -58,8 +59,27 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         return marks with { AreRead = true, Erasure = erasure, PutBackToken = token, IsPutBack = isPutBack, IsUnsettled = isUnsettled };
     }
 
+    public static EntityMarks OfFiring(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
+    {
+        ulong headStart = HeadStart.Of(tables, timer, now);
+        ulong formerEnd = Math.Min(timer.Due + HeadStart.LengthOf(headStart), now.UnixMilliseconds);
+        return new EntityMarks
+        {
+            Firing = EffectIds.OfFiring(entity, timer),
+            HeadStartOfFiring = headStart,
+            DueOfFiring = timer.Due,
+            SkipsPeriods = Calendar.IsDueAgainBy(timer, formerEnd),
+        };
+    }
+
     public WorkSource SourceOf(Origin origin, int machineVersion, ulong nowMs) =>
-        new(machineVersion, origin, Firing, HeadStartOfFiring) { DueOfFiring = DueOfFiring, Restores = Restores, NowMs = nowMs };
+        new(machineVersion, origin, Firing, HeadStartOfFiring)
+        {
+            DueOfFiring = DueOfFiring,
+            SkipsPeriods = SkipsPeriods && origin.TimerToken != 0,
+            Restores = Restores,
+            NowMs = nowMs,
+        };
 
     /// <summary>A repeated message that first came before the step's delay does not see that as overdue. A noted answer has its own time.</summary>
     public WaitEnds? EndsFor(EntityCall call, WaitEnds? ends)

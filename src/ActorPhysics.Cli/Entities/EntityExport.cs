@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -35,9 +36,18 @@ internal sealed class EntityExport(ByteString prefix)
     public bool ReadBackup(BackupSections backup)
     {
         bool hasAll = true;
+        long skipping = 0;
+        ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (ByteString key in BackupStates.Read(backup, prefix, PrintWhole))
         {
             PastStates.WarnOfUnsettled(key);
+        }
+
+        if (skipping > 0)
+        {
+            Console.Error.WriteLine(
+                $"{skipping} entities have a repeating timer that has been due several times since, and fires only once for them after an import. "
+                + "If later firings do the work of the skipped periods, it has new idempotency keys.");
         }
 
         Console.Error.WriteLine($"{Count} entities exported");
@@ -45,6 +55,7 @@ internal sealed class EntityExport(ByteString prefix)
 
         void PrintWhole(BackupEntity entity)
         {
+            skipping += entity.Contents.Timers.Any(timer => Calendar.IsDueAgainBy(timer, now)) ? 1 : 0;
             if (PastStates.LineOf(entity, backup) is { } line)
             {
                 Print(line);

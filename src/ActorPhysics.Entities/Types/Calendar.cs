@@ -85,6 +85,11 @@ internal static class Calendar
         }
     }
 
+    /// <summary>Whether a repeating timer falls due a second time by then, and so skips that time if it has yet to fire.</summary>
+    public static bool IsDueAgainBy(TimerRow timer, ulong time) => timer.Due < time && (timer.Schedule is { } schedule
+        ? TryFindNext(schedule, timer.Due, out ulong next) && next != 0 && next <= time
+        : timer.PeriodMs != 0 && timer.PeriodMs <= time - timer.Due);
+
     /// <summary>Whether it names days of the month and weekdays. As in crontab, a field that begins with a star names none.</summary>
     public static bool RestrictsBothDays(Schedule schedule) => FieldsOf(schedule) is [.., [not ('*' or '?'), ..], _, [not ('*' or '?'), ..]];
 

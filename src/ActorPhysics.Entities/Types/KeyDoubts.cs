@@ -25,6 +25,11 @@ internal static partial class KeyDoubts
             MarkKeysByOrder(source.MayRepeat ? SendsOf(outcome) : SendsOf(outcome).Where(static send => send.HeadStartMs != 0));
         }
 
+        if (source.SkipsPeriods)
+        {
+            MarkSubjects(outcome);
+        }
+
         bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);
         bool passesDoubtOn = source.IsInDoubt && outcome.Sends.Count + outcome.Timers.Count > 0;
         if ((raisesDoubt || passesDoubtOn) && source.MachineVersion < EntityRequests.LongCallsVersion)
@@ -55,6 +60,15 @@ internal static partial class KeyDoubts
         {
             send.Subject = "";
             Mark(send, KeyDoubt.Release);
+        }
+    }
+
+    /// <summary>A skipped period may have had the subject, under that period's key. A schedule's message has the key of its own time.</summary>
+    private static void MarkSubjects(Outcome outcome)
+    {
+        foreach (Send send in SendsOf(outcome).Where(static send => send is { Subject: not "", Firing: null }))
+        {
+            Mark(send, KeyDoubt.Order);
         }
     }
 

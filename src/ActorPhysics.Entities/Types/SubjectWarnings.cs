@@ -10,6 +10,7 @@ internal sealed partial class SubjectWarnings
 {
     private readonly ConcurrentDictionary<(string Type, string Request), bool> _logged = [];
     private readonly ConcurrentDictionary<(string Type, string Request), bool> _loggedLoops = [];
+    private readonly ConcurrentDictionary<string, bool> _loggedSkips = [];
 
     /// <param name="outcome">Of a timer or a message, which a restore may repeat.</param>
     public void Check(Outcome outcome, EntityType type, ILogger? logger)
@@ -26,6 +27,16 @@ internal sealed partial class SubjectWarnings
             {
                 KeysFollowOrder(logger, type.Name, call.Destination, call.Message.Name);
             }
+        }
+    }
+
+    /// <summary>Call for the outcome of a firing that <see cref="WorkSource.SkipsPeriods"/>.</summary>
+    public void CheckSkip(Outcome outcome, EntityType type, ILogger? logger)
+    {
+        bool hasRequests = outcome.Sends.Any(static send => send is { HasCancel: false, Firing: null });
+        if (logger is not null && hasRequests && _loggedSkips.TryAdd(type.Name, true))
+        {
+            KeysFollowPeriods(logger, type.Name);
         }
     }
 
@@ -58,4 +69,10 @@ internal sealed partial class SubjectWarnings
         Message = "The process '{Type}' calls '{Destination}' ({Request}) in a loop whose idempotency keys follow from the round. After a restore, a "
             + "round has its former key even if it finds other work, which a provider then ignores. Let the request implement IHasSubject")]
     private static partial void KeysFollowRounds(ILogger logger, string type, string destination, string request);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Repeating timers of '{Type}' skip periods that may have run before a restore or put-back. If later firings do the work of those "
+            + "periods, it has new idempotency keys. Requests with IHasSubject are held for that reason, and others are not")]
+    private static partial void KeysFollowPeriods(ILogger logger, string type);
 }

@@ -74,12 +74,9 @@ public abstract class LoanHarness
     {
         EntityTables tables = shard.Machine.Tables;
         TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
-        var marks = new EntityMarks
-        {
-            HeadStartOfFiring = timer is null ? 0 : HeadStart.Of(tables, timer, new LogTime(shard.Now)),
-            DueOfFiring = timer?.Due ?? 0,
-            Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, new LogTime(shard.Now)),
-        };
+        var now = new LogTime(shard.Now);
+        EntityMarks marks = timer is null ? default : EntityMarks.OfFiring(tables, entity.Span, timer, now);
+        marks = marks with { Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, now) };
         return marks.SourceOf(origin, shard.State.MachineVersion, shard.Now);
     }
 }

@@ -188,7 +188,8 @@ internal static class HeldCalls
         string risk = item.Queue == OwedQueues.Messages ? "been handled before the put-back" : "had another idempotency key";
         bool mayBeInherited = machineVersion >= EntityRequests.ShiftedPlacesVersion
             && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
-        string doubt = mayBeInherited ? $"or follows from a request in doubt. It may be new, or may have {risk}" : $"and may have {risk}";
+        string causes = machineVersion >= EntityRequests.UndoneMessagesVersion ? "skipped periods or a request in doubt" : "a request in doubt";
+        string doubt = mayBeInherited ? $"or follows from {causes}. It may be new, or may have {risk}" : $"and may have {risk}";
         return $"Held: it repeats {origin}, {doubt}. Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
     }
 

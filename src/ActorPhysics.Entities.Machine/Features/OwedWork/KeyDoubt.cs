@@ -9,6 +9,8 @@ internal enum KeyDoubt : ulong
     /// <summary>Release 0.5.0 derives the id from something that no backup holds, or in another way than its successors.</summary>
     Release = 1UL << 61,
 
-    /// <summary>Only their order tells different requests of one handler apart, or a process has sent the request in another place.</summary>
+    /// <summary>
+    /// Only their order tells different requests of one handler apart, or the request may have had another place in a process, or another period.
+    /// </summary>
     Order = 1UL << 62,
 }
