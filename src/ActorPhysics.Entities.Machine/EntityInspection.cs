@@ -15,7 +15,8 @@ internal static class EntityInspection
     public static EntityDetails Read(EntityTables tables, ByteString entity, long eventsBefore)
     {
         List<TimerRow> timers = TimerRows.ReadAll(tables, entity.Span, MaxTimers + 1);
-        PendingWork[] pending = [.. OwedListing.ReadPendingOf(tables, entity).Take(MaxPending + 1).Select(item => DescribePending(tables, item))];
+        IEnumerable<OwedItem> owed = OwedListing.ReadPendingOf(tables, entity).Take(MaxPending + 1);
+        PendingWork[] pending = [.. owed.Select(item => DescribePending(tables, entity, item))];
         HistoryPage events = EventRows.ReadBackwards(tables, entity.Span, eventsBefore, MaxEvents);
         return new EntityDetails
         {
@@ -40,9 +41,10 @@ internal static class EntityInspection
         LastFailure = item.LastFailure,
     };
 
-    private static PendingWork DescribePending(EntityTables tables, OwedItem item)
+    private static PendingWork DescribePending(EntityTables tables, ByteString entity, OwedItem item)
     {
         PendingWork work = Describe(item);
+        work.ComingAnswer = ExportedRequests.ComingAnswerOf(tables, entity, item);
         work.WaitsForLimit = tables.Queues.Find(item.Queue)?.Parked > 0
             && tables.Lanes.Find(OwedKeys.Lane(item.Call.Key.Span, item))?.State == LaneState.Parked;
         return work;

@@ -193,7 +193,7 @@ public sealed class LaterErasureTests
         return bytes.ToArray();
     }
 
-    private static BackupSections BackupOf(params TestShard[] shards) => new(
+    internal static BackupSections BackupOf(params TestShard[] shards) => new(
         "",
         new BackupManifest("", default, [.. shards.Select(shard => new BackupGroup(shard.State.Applied.Group, "", "", default, default))]),
         group => new MemoryStream(Capture(shards.Single(shard => shard.State.Applied.Group == group))));

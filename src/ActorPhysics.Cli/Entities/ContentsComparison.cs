@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -7,7 +8,7 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
 
-/// <summary>Compares an entity's present maps, lists and timers with those of a line, so that an undamaged entity is left alone.</summary>
+/// <summary>Compares an entity's maps, lists, timers and waits with those of a line, so that an undamaged entity is left alone.</summary>
 internal sealed class ContentsComparison(EntityCaller caller, ByteString key, CancellationToken cancellation)
 {
     /// <summary>The version at which the entity has these contents; 0 if it has others.</summary>
@@ -16,7 +17,8 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
         EntityRow row = await ReadAsync(new EntityRequest { Load = true }, EntityRow.Parser);
         bool isSame = row.Version != 0
             && (!wanted.ReplacesCollections || await HasCollectionsAsync(row, [.. wanted.Collections.Where(each => each.Items.Count > 0)]))
-            && (!wanted.ReplacesTimers || await HasTimersAsync(wanted.Timers.ToDictionary(timer => timer.Name, StringComparer.Ordinal)));
+            && (!wanted.ReplacesTimers || await HasTimersAsync(wanted.Timers.ToDictionary(timer => timer.Name, StringComparer.Ordinal)))
+            && (wanted.Awaited.Count == 0 || ImportedWork.IsStillAwaited(wanted, key, await ReadDetailsAsync()));
         return isSame ? row.Version : 0;
     }
 
@@ -76,6 +78,8 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
 
         return wanted.Count == 0;
     }
+
+    private Task<EntityDetails> ReadDetailsAsync() => ReadAsync(new EntityRequest { DetailsBefore = 0 }, EntityDetails.Parser);
 
     private async Task<T> ReadAsync<T>(EntityRequest query, MessageParser<T> parser)
         where T : IMessage<T>

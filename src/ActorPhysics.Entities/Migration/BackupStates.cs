@@ -9,7 +9,7 @@ namespace ActorPhysics.Entities.Migration;
 /// <summary>An entity in a backup.</summary>
 /// <param name="Row">With its key.</param>
 /// <param name="Contents">Its maps, lists and timers, and the requests whose answers it waits for.</param>
-/// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way that the contents lack.</param>
+/// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way or given up that the contents lack.</param>
 internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer);
 
 /// <summary>Reads stored entities from a backup, without the application's code.</summary>
@@ -61,7 +61,7 @@ internal static class BackupStates
         return unsettled;
     }
 
-    private static BackupEntity ReadEntity(EntityTables tables, EntityRow row, ExportedHeadStarts headStarts)
+    private static BackupEntity ReadEntity(EntityTables tables, EntityRow row, ExportedHeadStarts headStarts, bool hasOwnLetter)
     {
         var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key, headStarts), ArrivingTimers.Read(tables, row.Key) } };
         foreach (CollectionRow stored in row.Collections)
@@ -71,16 +71,18 @@ internal static class BackupStates
         }
 
         bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, headStarts, contents);
-        return new BackupEntity(row, contents, awaitsAnswer);
+        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter);
     }
 
     private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, ExportedHeadStarts headStarts, Action<BackupEntity> onEntity)
     {
+        HashSet<ByteString> withLetters = ExportedRequests.ReadOwnersOfLetters(machine.Tables);
         for (StoreCursor cursor = machine.Tables.Store.Scan(first, end); cursor.MoveNext();)
         {
             if (machine.Tables.Rows.ReadAt(cursor) is { Version: not 0 } row)
             {
-                onEntity(ReadEntity(machine.Tables, EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key)), headStarts));
+                EntityRow keyed = EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key));
+                onEntity(ReadEntity(machine.Tables, keyed, headStarts, withLetters.Contains(keyed.Key)));
             }
         }
     }

@@ -1,6 +1,7 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Migration;
 
@@ -10,6 +11,11 @@ internal static class ImportedWork
     public static bool IsOfUpgradedShard(PutBack line) =>
         line.Timers.Any(timer => ExportedHeadStarts.IsOfUpgradedShard(timer.HeadStartMs))
         || line.Awaited.Any(work => ExportedHeadStarts.IsOfUpgradedShard(work.Send.HeadStartMs));
+
+    /// <summary>Whether all answers that the line waits for are yet to come. A faulty build may have ignored one, and changed no state.</summary>
+    public static bool IsStillAwaited(PutBack line, ByteString entity, EntityDetails present) =>
+        line.Awaited.Select(work => ExportedRequests.AnswerIdOf(work, entity)).ToHashSet()
+            .IsSubsetOf(present.Pending.Select(static work => work.ComingAnswer));
 
     /// <param name="machineVersion">A new shard has version 1 for a moment, during which a put-back waits.</param>
     /// <exception cref="RefusedException">The shard would ignore the line's marks.</exception>

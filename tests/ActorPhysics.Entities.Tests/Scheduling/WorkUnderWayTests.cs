@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -362,6 +363,91 @@ public sealed class WorkUnderWayTests
         _wallet.Run();
 
         Assert.Equal((0, 1), (_wallet.Handled.Count, _wallet.DeadLetters));
+        Assert.True(Shard.ChangeDead(DeadLetterAction.Requeue) is { Changed: 0, InDoubt: 1 });
+        Assert.EndsWith("may have had it already.", ReasonOfLetter, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_letter_of_an_entity_with_many_timers_does_not_promise_a_later_requeue()
+    {
+        Shard.Commit(Key, Setting([.. Enumerable.Range(0, 300).Select(number => Timer($"idle {number}", Start + 3_600_000))]));
+        PutBack line = ExportTimer(Call(Cards));
+        _wallet.Run(Messages);
+        _wallet.PutBack(line);
+        _wallet.Handlers.Clear();
+
+        _wallet.Run();
+
+        Assert.True(Shard.ChangeDead(DeadLetterAction.Requeue) is { Changed: 0, InDoubt: 1 });
+        Assert.Contains("Force it", ReasonOfLetter, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_awaited_call_replaces_the_one_that_has_taken_its_name(bool isCancelled)
+    {
+        Shard.Commit(Key, Sending(new Send(Call(Cards, "First")) { Name = "pay" }));
+        PutBack line = Shard.Export(Key);
+        Shard.Commit(Key, Sending(new Send(Call(Cards, "Second")) { Name = "pay" }));
+        _wallet.Run(Cards);
+        _wallet.PutBack(line);
+        Shard.Commit(Key, isCancelled ? Sending(new Send { Cancel = "pay" }) : new Outcome());
+
+        _wallet.Run();
+
+        Assert.Equal([("First", isCancelled), ("Second", true)], _wallet.Handled.Zip(_wallet.Answers.Select(answer => answer.IsCancelled)).Order());
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_repeat_that_gets_no_attempt_has_the_success_of_its_first_time(bool isCancelled, bool succeedsFirst)
+    {
+        PutBack line = ExportTimer(new Send(Call(Cards)) { Name = "pay", Deadline = isCancelled ? 0 : Start + 60_000 });
+        _wallet.Run(Cards);
+        Shard.Paused = PausedQueues.None;
+        Attempt first = Assert.Single(Shard.Plan());
+        var success = new AttemptResult(new Settlement { Answer = new ServiceAnswer { Body = ByteString.Empty } }, DeliveryOutcome.Delivered);
+        _wallet.PutBack(line);
+        if (succeedsFirst)
+        {
+            Shard.End(first, success);
+            _wallet.Run(Timers);
+            Assert.Contains("The answer is a success.", ReasonOfLetter, StringComparison.Ordinal);
+        }
+
+        _wallet.Run(Cards);
+        Shard.Commit(Key, isCancelled ? Sending(new Send { Cancel = "pay" }) : new Outcome());
+        Shard.Wait(60_000);
+        if (!succeedsFirst)
+        {
+            _wallet.Run(Cards);
+            Shard.End(first, success);
+        }
+
+        _wallet.Run(Cards);
+
+        Assert.True(Assert.Single(_wallet.Answers).HasBody);
+        Assert.Equal((0, false, 0), (_wallet.DeadLetters, _wallet.HasNotes, Shard.Queue(Cards).Pending));
+    }
+
+    [Theory]
+    [InlineData("Charge", true)]
+    [InlineData("Note", true)]
+    [InlineData("Order", false)]
+    public void An_export_names_an_entity_whose_answer_or_own_message_was_given_up(string givenUp, bool isNamed)
+    {
+        Shard.Commit(Key, Sending(Call(Cards), Message(Key), Message(Shop, "Order")));
+        _wallet.GivesUp = givenUp;
+        _wallet.Run();
+        List<bool> named = [];
+
+        BackupStates.Read(LaterErasureTests.BackupOf(Shard), ByteString.CopyFromUtf8(Key), entity => named.Add(entity.AwaitsAnswer));
+
+        Assert.Equal((1, isNamed), (_wallet.DeadLetters, Assert.Single(named)));
     }
 
     [Theory]

@@ -34,7 +34,7 @@ internal static class DeadLetters
         dead.IsAnswered = end.HasLostReply;
         tables.Put(key, DeadLetterErasures.IsOfErased(tables, key, dead) ? DeadLetterErasures.WithoutData(dead) : dead);
         tables.Queues.Change(item.Queue).Dead++;
-        UndoneMessages.CountLetter(tables, entity, item, change: 1);
+        RequeueDoubts.CountLetter(tables, entity, item, change: 1);
     }
 
     /// <summary>The letter lacks the request and its step's tag, since it is only there to be seen and dropped.</summary>
@@ -53,7 +53,7 @@ internal static class DeadLetters
         {
             tables.Store.Delete(key);
             tables.Queues.Change(dead.Item.Queue).Dead--;
-            UndoneMessages.CountLetter(tables, EntityKeys.EntityOf(key), dead.Item, change: -1);
+            RequeueDoubts.CountLetter(tables, EntityKeys.EntityOf(key), dead.Item, change: -1);
         }
     }
 
@@ -76,7 +76,7 @@ internal static class DeadLetters
             }
 
             if (action == DeadLetterAction.Requeue
-                && (IsBeyondReceipts(dead, context.Time) || UndoneMessages.MayBeRepeated(tables, EntityKeys.EntityOf(key), dead)))
+                && (IsBeyondReceipts(dead, context.Time) || RequeueDoubts.Find(tables, EntityKeys.EntityOf(key), dead) is not null))
             {
                 change = change with { InDoubt = change.InDoubt + 1 };
                 continue;
@@ -149,7 +149,7 @@ internal static class DeadLetters
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.
-            ClosedReceipts = UndoneMessages.FindClosedReceiptsOfRepeat(tables, entity, dead) ?? (former.ClosedReceipts + (dead.IsInDoubt ? 0u : 1u)),
+            ClosedReceipts = RequeueDoubts.FindClosedReceiptsOfRepeat(tables, entity, dead) ?? (former.ClosedReceipts + (dead.IsInDoubt ? 0u : 1u)),
             SentAt = isForced ? 0 : dead.IsInDoubt ? former.SentAt : HeldCalls.FirstTimeOf(tables, entity, former),
             IsInherited = dead.IsInDoubt || !OwedQueues.IsOfEntities(former.Queue),
 

@@ -158,7 +158,7 @@ internal sealed class Lanes(EntityTables tables)
         HeldCalls.RemoveLetter(tables, lane, item);
 
         // The name of a call that is ending may belong to a later call by now.
-        if (item is { Name.Length: > 0, Ending: Ending.None } && !HasLostName(lane, item))
+        if (item is { Name.Length: > 0, Ending: Ending.None })
         {
             tables.Store.Delete(OwedKeys.Name(EntityKeys.EntityOf(lane), item.Name));
         }
@@ -168,12 +168,6 @@ internal sealed class Lanes(EntityTables tables)
             tables.Store.Delete(OwedKeys.Deadline(item.Deadline, OwedKeys.Item(lane, item.Position)));
         }
     }
-
-    /// <summary>A put-back gives the name of a later call back to the one that its state waits for.</summary>
-    private bool HasLostName(ReadOnlySpan<byte> lane, OwedItem call) =>
-        PutBacksFeature.Find(tables, EntityKeys.EntityOf(lane)) is { KeepsUndoneMessages: true }
-        && tables.Store.TryGet(OwedKeys.Name(EntityKeys.EntityOf(lane), call.Name), out ReadOnlyMemory<byte> named)
-        && !named.Span.SequenceEqual(OwedKeys.Item(lane, call.Position));
 
     private bool IsCancelledFiring(ReadOnlySpan<byte> lane, OwedItem item) =>
         item.Call.Origin is { TimerToken: not 0 } firing && TimerRows.FindAwaited(tables, EntityKeys.EntityOf(lane), firing) is null;

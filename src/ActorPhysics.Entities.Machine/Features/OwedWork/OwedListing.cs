@@ -94,7 +94,7 @@ internal static class OwedListing
         {
             DeadRow dead = DeadRow.Parser.ParseFrom(row.Value);
             dead.Reason += HeldCalls.IsLetter(dead) ? HeldCalls.Identify(tables, EntityKeys.EntityOf(row.Key), dead.Item) : "";
-            dead.Reason += UndoneMessages.MayBeRepeated(tables, EntityKeys.EntityOf(row.Key), dead) ? UndoneMessages.WaitsForRepeat : "";
+            dead.Reason += RequeueDoubts.Describe(tables, EntityKeys.EntityOf(row.Key), dead);
             yield return DeadLetters.ToEffect(row.Key, dead);
         }
     }

@@ -178,7 +178,7 @@ internal static class Sends
     private static OwedItem UnrecordedItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
         ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
 
-    private static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
+    public static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
     {
         if (tables.Store.TryGet(OwedKeys.Name(entity, name), out ReadOnlyMemory<byte> item))
         {
@@ -195,11 +195,21 @@ internal static class Sends
             return;
         }
 
-        if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
+        OwedItem? follower = tables.Find(itemKey, OwedItem.Parser);
+        if (follower is not null && FirstSuccesses.AwaitsHead(tables, key, follower))
+        {
+            tables.Lanes.Release(key, follower);
+            follower.Ending = ending;
+            tables.Put(itemKey, follower);
+            return;
+        }
+
+        if (follower is not null)
         {
             tables.Lanes.RemoveFollower(key, follower);
             bool mayHaveHappened = follower.IsInherited || follower.FirstRun is not null || HeadStart.Of(tables, follower, context.Time) > 0;
-            Conclude(tables, context, EntityKeys.EntityOf(key), follower, SettlementOf(follower, ending, mayHaveHappened));
+            Settlement end = LoggedAttempts.TakeBestEnd(follower, SettlementOf(follower, ending, mayHaveHappened));
+            Conclude(tables, context, EntityKeys.EntityOf(key), follower, end);
             return;
         }
 

@@ -28,6 +28,8 @@ internal sealed class AwaitedAnswers
         }
     }
 
+    public static bool IsCancelled(OwedItem item) => item is { Ending: Ending.Cancelled } or { Call.Message.Answer.IsCancelled: true };
+
     /// <summary>
     /// Null unless the state waits for the item. A request is made again if the undone history has cancelled it or has handled its time-out, so its
     /// further end belongs to that history.
@@ -40,8 +42,7 @@ internal sealed class AwaitedAnswers
             return null;
         }
 
-        bool isCancelled = item is { Ending: Ending.Cancelled } or { Call.Message.Answer.IsCancelled: true };
-        return (item.IsAnswered && !_pendingIds.Contains(answer)) || (isCancelled && _uncancelled.Contains(answer));
+        return (item.IsAnswered && !_pendingIds.Contains(answer)) || (IsCancelled(item) && _uncancelled.Contains(answer));
     }
 
     /// <summary>The ids of the awaited answers that are not under way.</summary>

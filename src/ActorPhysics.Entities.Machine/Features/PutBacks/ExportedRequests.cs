@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
@@ -52,12 +53,19 @@ internal static class ExportedRequests
         foreach (AwaitedWork work in awaited)
         {
             OwedItem item = ItemOf(write, work);
+            bool isComing = !coming.Add(AnswerIdOf(item));
+            if (row.KeepsUndoneMessages && !isComing && work is { IsCancelled: false, Send.Name.Length: > 0 })
+            {
+                // It replaces the call that has taken its name since, which nothing could cancel otherwise.
+                Sends.Cancel(write.Tables, write.Context, write.Entity, item.Name);
+            }
+
             if (row.KeepsUndoneMessages)
             {
                 UndoneMessages.Supersede(write.Tables, write.Entity, item);
             }
 
-            if (!coming.Add(AnswerIdOf(item)))
+            if (isComing)
             {
                 continue;
             }
@@ -71,7 +79,8 @@ internal static class ExportedRequests
             if (work.IsCancelled)
             {
                 item.Number = write.Tables.Tick(write.Context.Time);
-                Sends.Conclude(write.Tables, write.Context, write.Entity, item, Sends.SettlementOf(item, Ending.Cancelled, mayHaveHappened: true));
+                Settlement end = LoggedAttempts.TakeBestEnd(item, Sends.SettlementOf(item, Ending.Cancelled, mayHaveHappened: true));
+                Sends.Conclude(write.Tables, write.Context, write.Entity, item, end);
             }
             else
             {
@@ -86,6 +95,27 @@ internal static class ExportedRequests
     {
         ByteString id = EffectIds.Adopt(work.Id, work.Owner, entity.Span);
         return work.Send.WantsAnswer ? EffectIds.OfAnswer(id) : id;
+    }
+
+    /// <summary>Empty if the entity gets no answer from the item, or a cancellation.</summary>
+    public static ByteString ComingAnswerOf(EntityTables tables, ByteString entity, OwedItem item) =>
+        IsAwaited(tables, entity, item) && !AwaitedAnswers.IsCancelled(item) ? AnswerIdOf(item) : ByteString.Empty;
+
+    /// <summary>The entities of a shard that have an answer or their own message among the dead letters, which no line holds.</summary>
+    public static HashSet<ByteString> ReadOwnersOfLetters(EntityTables tables)
+    {
+        HashSet<ByteString> owners = [];
+        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
+        {
+            DeadRow dead = DeadRow.Parser.ParseFrom(row.Value);
+            if (dead.Item is { Queue: OwedQueues.Messages, Call.Message: { StepTag: not 0 } or { Name: not ['$', ..] } }
+                && EntityKeys.EntityOf(row.Key).SequenceEqual(dead.Item.Call.Key.Span) && !DeadLetterErasures.IsOfErased(tables, row.Key, dead))
+            {
+                owners.Add(dead.Item.Call.Key);
+            }
+        }
+
+        return owners;
     }
 
     private static OwedItem ItemOf(in EntityWrite write, AwaitedWork work)

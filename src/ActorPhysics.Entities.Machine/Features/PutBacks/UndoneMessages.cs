@@ -12,11 +12,8 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class UndoneMessages
 {
-    /// <summary>Follows the reason in a listing, and is not stored.</summary>
-    public const string WaitsForRepeat = " Its entity is still repeating work after a put-back, so requeue it afterwards if it stays.";
-
     // These decide replicated state, so they cannot change.
-    private const int MaxExamined = 256;
+    public const int MaxExamined = 256;
     private const string Reason = "A put-back has undone the work that it follows from. The letter goes away if that work is repeated.";
 
     /// <summary>Call before a put-back changes the mark of a handler's request or of an entity's own message.</summary>
@@ -40,11 +37,12 @@ internal static class UndoneMessages
         }
     }
 
-    /// <summary>Takes the answer to an undone request. It is dropped if a step made the request, or if the request has been repeated.</summary>
+    /// <summary>Takes the answer to an undone request. It is dropped if a step made the request, and goes to the repeat if there is one.</summary>
     public static void TakeAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request, OwedItem answer)
     {
         if (!tables.Store.TryGet(KeyOfNote(entity, request), out _))
         {
+            FirstSuccesses.GiveToPending(tables, ByteString.CopyFrom(entity), request, answer);
             return;
         }
 
@@ -79,65 +77,30 @@ internal static class UndoneMessages
         }
 
         tables.Store.Delete(KeyOfNote(entity, repeat));
-        RemoveLetter(tables, entity, EffectIds.OfAnswer(repeat.Id));
         RemoveLetter(tables, entity, EffectIds.OfLateAnswer(repeat.Id));
-    }
-
-    /// <summary>Call when a dead letter is added or removed. The repeated work goes on if one of its own letters is requeued.</summary>
-    public static void CountLetter(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item, int change)
-    {
-        // The answer to an undone request has never been queued, and so has no renewed receipt.
-        if (item is { FirstRun: not null } and ({ Queue: OwedQueues.Timers } or { Queue: OwedQueues.Messages, ClosedReceipts: not 0 })
-            && entity.SequenceEqual(item.Call.Key.Span) && PutBacksFeature.Find(tables, entity) is { KeepsUndoneMessages: true } row
-            && item.Number > row.Clock)
+        if (RemoveLetter(tables, entity, EffectIds.OfAnswer(repeat.Id)) is { } answer)
         {
-            row.DeadRepeats += change;
-            PutBacksFeature.Save(tables, entity, row);
+            FirstSuccesses.TryGive(repeat, answer);
         }
     }
 
-    /// <summary>
-    /// The count in the receipt that a repeat of the letter would have. Null unless an entity has owed the letter to itself since before its last
-    /// put-back.
-    /// </summary>
-    public static uint? FindClosedReceiptsOfRepeat(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead) =>
-        IsOwnMessage(entity, dead) && !dead.IsInDoubt && PutBacksFeature.Find(tables, entity) is { KeepsUndoneMessages: true } row
-        && PutBacksFeature.ClosedReceiptsOf(row) is var renewed && dead.Item.ClosedReceipts < renewed
-            ? renewed
-            : null;
-
-    /// <summary>Whether the letter is from before a put-back whose repeated work has yet to end. In doubt it is true.</summary>
-    public static bool MayBeRepeated(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead)
-    {
-        if (FindClosedReceiptsOfRepeat(tables, entity, dead) is null)
-        {
-            return false;
-        }
-
-        ByteString key = ByteString.CopyFrom(entity);
-        string root = EffectIds.RootOf(dead.Item.Id);
-        List<TimerRow> timers = TimerRows.ReadAll(tables, entity, MaxExamined);
-        OwedItem[] pending = [.. OwedListing.ReadPendingOf(tables, key).Take(MaxExamined)];
-        return timers.Count == MaxExamined || pending.Length == MaxExamined
-            || ArrivingTimers.Exist(tables, entity) || PutBacksFeature.Find(tables, entity) is { DeadRepeats: > 0 }
-            || timers.Exists(timer => timer.FirstRun is not null && EffectIds.RootOf(timer.Cause) == root)
-            || pending.Any(item => item is { FirstRun: not null, IsUndone: false } && EffectIds.RootOf(item.Id) == root
-                && (item.Queue == OwedQueues.Timers || WorkUnderWay.ComesBack(tables, key, item)));
-    }
-
-    private static bool IsOwnMessage(ReadOnlySpan<byte> entity, DeadRow dead) =>
+    public static bool IsOwnMessage(ReadOnlySpan<byte> entity, DeadRow dead) =>
         dead.Item.Queue == OwedQueues.Messages && entity.SequenceEqual(dead.Item.Call.Key.Span) && WorkUnderWay.IsOfHandler(dead.Item.Call.Message);
 
     private static void AddLetter(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem message) =>
         DeadLetters.Add(tables, entity, message, new Settlement { Reason = DeadLetters.Describe(message, Reason) }, context.Time);
 
-    private static void RemoveLetter(EntityTables tables, ReadOnlySpan<byte> entity, ByteString id)
+    /// <summary>Returns its message; null if there is no such letter.</summary>
+    private static OwedItem? RemoveLetter(EntityTables tables, ReadOnlySpan<byte> entity, ByteString id)
     {
         byte[] key = OwedKeys.Dead(id.Span, entity);
         if (tables.Queues.Find(OwedQueues.Messages) is { Dead: > 0 } && tables.Find(key, DeadRow.Parser) is { } dead && IsOwnMessage(entity, dead))
         {
             DeadLetters.Remove(tables, key);
+            return dead.Item;
         }
+
+        return null;
     }
 
     private static byte[] KeyOfNote(ReadOnlySpan<byte> entity, OwedItem request) =>

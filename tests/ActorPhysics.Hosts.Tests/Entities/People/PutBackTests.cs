@@ -77,6 +77,27 @@ public sealed class PutBackTests
         Task UntilPaidAsync(string id) => HostCluster.UntilAsync(async () => await town.NameOfAsync(id) == "paid by card");
     }
 
+    [Theory]
+    [BothHosts]
+    public async Task An_entity_with_the_state_of_its_line_is_left_alone_only_while_it_waits_as_the_line_does(Host host)
+    {
+        await using Town town = await Town.StartAsync(host);
+        await town.KeepAsync("anna", Place.State, "unpaid");
+        await town.KeepAsync("anna", Place.HangingCall, "card");
+        string file = await town.ExportAsync();
+        Assert.Contains("0 changed, 1 unchanged", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
+        town.OpenProvider();
+        await UntilPaidAsync();
+        await town.KeepAsync("anna", Place.State, "unpaid");
+
+        Assert.Contains("1 changed, 0 unchanged", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
+
+        await UntilPaidAsync();
+        Assert.Equal((2, 1), (town.Payments.Count, town.Payments.Distinct().Count()));
+
+        Task UntilPaidAsync() => HostCluster.UntilAsync(async () => await town.NameOfAsync("anna") == "paid by card");
+    }
+
     [Fact]
     public async Task A_value_that_an_outsider_has_refuses_the_lines_that_depend_on_it_in_the_dry_run_too()
     {
