@@ -244,13 +244,8 @@ internal sealed class Batch(
 
             if (call.IsDelivery)
             {
-                runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
                 KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
-            }
-
-            if (source.SkipsPeriods)
-            {
-                runtime.Types.SubjectWarnings.CheckSkip(outcome, known, services.Flows.Logger);
+                runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
             }
 
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);

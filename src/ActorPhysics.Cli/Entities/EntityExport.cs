@@ -1,7 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Migration;
-using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -36,26 +35,19 @@ internal sealed class EntityExport(ByteString prefix)
     public bool ReadBackup(BackupSections backup)
     {
         bool hasAll = true;
-        long skipping = 0;
-        ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        var skipping = new SkippingTimers();
         foreach (ByteString key in BackupStates.Read(backup, prefix, PrintWhole))
         {
             PastStates.WarnOfUnsettled(key);
         }
 
-        if (skipping > 0)
-        {
-            Console.Error.WriteLine(
-                $"{skipping} entities have a repeating timer that has been due several times since, and fires only once for them after an import. "
-                + "If later firings do the work of the skipped periods, it has new idempotency keys.");
-        }
-
+        skipping.Warn();
         Console.Error.WriteLine($"{Count} entities exported");
         return hasAll;
 
         void PrintWhole(BackupEntity entity)
         {
-            skipping += entity.Contents.Timers.Any(timer => Calendar.IsDueAgainBy(timer, now)) ? 1 : 0;
+            skipping.Count(entity.Contents);
             if (PastStates.LineOf(entity, backup) is { } line)
             {
                 Print(line);

@@ -26,6 +26,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
 
     // Of the blocked lines, or in a dry run of all that take or give up a unique value.
     private readonly ConcurrentQueue<PlannedLine> _plans = [];
+    private readonly SkippingTimers _skipping = new();
     private long _blockedBytes;
     private int _bytesUnderWay;
     private long _changed;
@@ -74,6 +75,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
                 Refuse(number, $"{line.Key.ToStringUtf8()}: {refusal}");
             }
 
+            _skipping.Warn();
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
         }
     }
@@ -222,6 +224,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
         try
         {
             var line = EntityLine.Read(text);
+            _skipping.Count(line.Contents);
             if (line.LacksAwaited)
             {
                 PastStates.WarnOfAwaited(line.Key);

@@ -1,6 +1,8 @@
+using System.Text;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -25,10 +27,9 @@ internal static partial class KeyDoubts
             MarkKeysByOrder(source.MayRepeat ? SendsOf(outcome) : SendsOf(outcome).Where(static send => send.HeadStartMs != 0));
         }
 
-        if (source.SkipsPeriods)
-        {
-            MarkSubjects(outcome);
-        }
+        // Each message of a schedule has the key of its own time.
+        outcome.SkipsPeriods = source.SkipsPeriods && !Ascii.Equals(EntityRequests.TypeOf(entity.Span), ScheduleEntity.TypeName)
+            && (outcome.Sends.Count > 0 || outcome.Timers.Any(static timer => timer.Message is not null));
 
         bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);
         bool passesDoubtOn = source.IsInDoubt && outcome.Sends.Count + outcome.Timers.Count > 0;
@@ -60,15 +61,6 @@ internal static partial class KeyDoubts
         {
             send.Subject = "";
             Mark(send, KeyDoubt.Release);
-        }
-    }
-
-    /// <summary>A skipped period may have had the subject, under that period's key. A schedule's message has the key of its own time.</summary>
-    private static void MarkSubjects(Outcome outcome)
-    {
-        foreach (Send send in SendsOf(outcome).Where(static send => send is { Subject: not "", Firing: null }))
-        {
-            Mark(send, KeyDoubt.Order);
         }
     }
 

@@ -38,6 +38,7 @@ internal static class Outcomes
             outcome.Timers[i].SetAt = 0;
         }
 
+        outcome.SkipsPeriods &= machineVersion >= EntityRequests.UndoneMessagesVersion;
         outcome.FitSendsTo(machineVersion);
         if (machineVersion < EntityRequests.EventsVersion)
         {

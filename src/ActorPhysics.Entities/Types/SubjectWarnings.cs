@@ -15,6 +15,11 @@ internal sealed partial class SubjectWarnings
     /// <param name="outcome">Of a timer or a message, which a restore may repeat.</param>
     public void Check(Outcome outcome, EntityType type, ILogger? logger)
     {
+        if (outcome.SkipsPeriods && logger is not null && _loggedSkips.TryAdd(type.Name, true))
+        {
+            KeysFollowPeriods(logger, type.Name);
+        }
+
         if (outcome.Sends.Count < 2 || logger is null)
         {
             return;
@@ -27,16 +32,6 @@ internal sealed partial class SubjectWarnings
             {
                 KeysFollowOrder(logger, type.Name, call.Destination, call.Message.Name);
             }
-        }
-    }
-
-    /// <summary>Call for the outcome of a firing that <see cref="WorkSource.SkipsPeriods"/>.</summary>
-    public void CheckSkip(Outcome outcome, EntityType type, ILogger? logger)
-    {
-        bool hasRequests = outcome.Sends.Any(static send => send is { HasCancel: false, Firing: null });
-        if (logger is not null && hasRequests && _loggedSkips.TryAdd(type.Name, true))
-        {
-            KeysFollowPeriods(logger, type.Name);
         }
     }
 
@@ -73,6 +68,6 @@ internal sealed partial class SubjectWarnings
     [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "Repeating timers of '{Type}' skip periods that may have run before a restore or put-back. If later firings do the work of those "
-            + "periods, it has new idempotency keys. Requests with IHasSubject are held for that reason, and others are not")]
+            + "periods, it has new idempotency keys. Only these entities' own requests with IHasSubject are held for that reason")]
     private static partial void KeysFollowPeriods(ILogger logger, string type);
 }

@@ -183,6 +183,11 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
+            if (outcome.SkipsPeriods)
+            {
+                return UndoneMessagesVersion;
+            }
+
             if (outcome.PutBack is { AsOf: not 0 })
             {
                 return StepRequestsVersion;
@@ -303,7 +308,7 @@ internal static class EntityRequests
                 return false;
             }
 
-            if (outcome.Settles is not null && !MaySettle(outcome, i))
+            if ((outcome.Settles is not null && !MaySettle(outcome, i)) || outcome is { SkipsPeriods: true, Origin: null or { TimerToken: 0 } })
             {
                 return false;
             }

@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
@@ -7,6 +8,13 @@ namespace ActorPhysics.Entities.Tests.Scheduling;
 public sealed class SkippedPeriodTests : LoanHarness
 {
     public SkippedPeriodTests() => Build = BuildOf(typeof(HourlyLoan));
+
+    public enum Detour
+    {
+        None,
+        Message,
+        Timer,
+    }
 
     public static TheoryData<bool, bool, int, bool> Cases
     {
@@ -59,6 +67,43 @@ public sealed class SkippedPeriodTests : LoanHarness
         Assert.Empty(Assert.Single(CallsOf(shard)).HeldAs);
     }
 
+    [Theory]
+    [InlineData(Detour.Message)]
+    [InlineData(Detour.Timer)]
+    public async Task A_subject_is_held_after_a_detour(Detour detour)
+    {
+        TestShard shard = await RestoreAfterThreeHoursAsync(new Open(IsCron: false, HasSubject: true, detour));
+
+        await RunAsync(shard, 1, 60_000);
+
+        Assert.NotEmpty(Assert.Single(CallsOf(shard)).HeldAs);
+        Assert.EndsWith("requeue it with --force.", OwedListing.ReadDead(shard.Machine.Tables).Single().Reason.Split(" It is number")[0]);
+    }
+
+    [Fact]
+    public async Task Later_firings_are_held_until_an_operator_decides()
+    {
+        TestShard shard = await RestoreAfterThreeHoursAsync(new Open(IsCron: false, HasSubject: true));
+
+        await RunAsync(shard, 1, HourMs);
+        Assert.Equal(2, shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
+        await RunAsync(shard, HourMs);
+
+        Assert.Equal([false, false, false], CallsOf(shard).Select(call => !call.HeldAs.IsEmpty));
+    }
+
+    [Fact]
+    public async Task Only_the_timer_is_in_doubt_and_only_for_as_long_as_it_was_overdue()
+    {
+        TestShard shard = await RestoreAfterThreeHoursAsync(new Open(IsCron: false, HasSubject: true));
+        await RunAsync(shard, 1);
+
+        Send(shard, new Due(HasSubject: true));
+        await RunAsync(shard, 1, HourMs, HourMs, HourMs);
+
+        Assert.Equal([true, false, true, true, false], CallsOf(shard).Select(call => !call.HeldAs.IsEmpty));
+    }
+
     private static OwedItem[] CallsOf(TestShard shard) =>
         [.. OwedListing.ReadAll(shard.Machine.Tables).Where(item => item.Call.AnswerToken != 0)];
 
@@ -70,9 +115,16 @@ public sealed class SkippedPeriodTests : LoanHarness
         return shard;
     }
 
-    internal sealed record Open(bool IsCron, bool HasSubject);
+    private async Task<TestShard> RestoreAfterThreeHoursAsync(Open open)
+    {
+        TestShard shard = (await OpenAsync(open)).Restore(incarnation: 8);
+        shard.Now += (3 * HourMs) + 60_000;
+        return shard;
+    }
 
-    internal sealed record Due(bool HasSubject);
+    internal sealed record Open(bool IsCron, bool HasSubject, Detour Detour = Detour.None);
+
+    internal sealed record Due(bool HasSubject, Detour Detour = Detour.None);
 
     internal sealed record Fee : IRequest<string>;
 
@@ -92,17 +144,25 @@ public sealed class SkippedPeriodTests : LoanHarness
         {
             if (open.IsCron)
             {
-                SetCronTimer("bill", "0 * * * *", "UTC", new Due(open.HasSubject));
+                SetCronTimer("bill", "0 * * * *", "UTC", new Due(open.HasSubject, open.Detour));
             }
             else
             {
-                SetTimer("bill", TimeSpan.FromHours(1), new Due(open.HasSubject), period: TimeSpan.FromHours(1));
+                SetTimer("bill", TimeSpan.FromHours(1), new Due(open.HasSubject, open.Detour), period: TimeSpan.FromHours(1));
             }
         }
 
         public void Handle(Due due)
         {
-            if (due.HasSubject)
+            if (due.Detour == Detour.Message)
+            {
+                Send<HourlyLoan>(Id, due with { Detour = Detour.None });
+            }
+            else if (due.Detour == Detour.Timer)
+            {
+                SetTimer("charge", TimeSpan.FromMinutes(1), due with { Detour = Detour.None });
+            }
+            else if (due.HasSubject)
             {
                 Call("cards", new Interest(Now.Hour));
             }

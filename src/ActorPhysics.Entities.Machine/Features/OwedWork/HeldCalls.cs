@@ -15,6 +15,10 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class HeldCalls
 {
+    // It is replicated state, so it cannot change.
+    private const string ReasonOfSkip = "Held: its timer has skipped periods that may have run under other keys before a restore or put-back. "
+        + "Correct the state, then drop it or requeue it with --force.";
+
     public static bool IsLetter(DeadRow dead) => dead is { IsInDoubt: true, Item.HeldAs.IsEmpty: false };
 
     /// <summary>Has an item of an entity that was put back held, unless the doubt is none.</summary>
@@ -49,7 +53,9 @@ internal static class HeldCalls
             IsUnordered = call.IsUnordered,
             HeadStartMs = context.MachineVersion >= EntityRequests.PutBackMarksVersion ? call.HeadStartMs & HeadStart.PutBackMark : 0,
         };
-        var hold = new Settlement { Reason = DeadLetters.Describe(call, ReasonOf(call, context.MachineVersion)), IsInDoubt = true };
+        bool followsSkip = HeadStart.DoubtOf(call.HeadStartMs) == KeyDoubt.Order && SkippedPeriods.Cover(tables, entity, call.Id, context.Time);
+        string reason = followsSkip ? ReasonOfSkip : ReasonOf(call, context.MachineVersion);
+        var hold = new Settlement { Reason = DeadLetters.Describe(call, reason), IsInDoubt = true };
         DeadLetters.Add(tables, entity, letter, hold, context.Time);
     }
 
@@ -76,6 +82,7 @@ internal static class HeldCalls
         byte[] laneKey = OwedKeys.Lane(entity, letter);
         byte[] itemKey = OwedKeys.Item(laneKey, letter.Position);
         tables.Lanes.FreedAt = context.Time;
+        SkippedPeriods.End(tables, entity);
         if (action == DeadLetterAction.Drop && letter.Queue == OwedQueues.Messages)
         {
             DropMessage(tables, context, laneKey, itemKey);
@@ -188,8 +195,7 @@ internal static class HeldCalls
         string risk = item.Queue == OwedQueues.Messages ? "been handled before the put-back" : "had another idempotency key";
         bool mayBeInherited = machineVersion >= EntityRequests.ShiftedPlacesVersion
             && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
-        string causes = machineVersion >= EntityRequests.UndoneMessagesVersion ? "skipped periods or a request in doubt" : "a request in doubt";
-        string doubt = mayBeInherited ? $"or follows from {causes}. It may be new, or may have {risk}" : $"and may have {risk}";
+        string doubt = mayBeInherited ? $"or follows from a request in doubt. It may be new, or may have {risk}" : $"and may have {risk}";
         return $"Held: it repeats {origin}, {doubt}. Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
     }
 

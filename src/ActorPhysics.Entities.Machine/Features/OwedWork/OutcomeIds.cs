@@ -17,6 +17,8 @@ internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong 
     /// <summary>Of the cause: see <see cref="FirstRuns"/>.</summary>
     public TimeRange? FirstRun => firstRun;
 
+    public ByteString? Cause => cause;
+
     public bool IsOfClient => cause is null;
 
     /// <summary>Null unless the outcome is the work of a step.</summary>

@@ -54,7 +54,13 @@ internal sealed class OwedWorkFeature : Feature
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
-        for (int i = 0; ids is not null && i < outcome.Sends.Count; i++)
+        if (ids is null)
+        {
+            return;
+        }
+
+        SkippedPeriods.MarkSubjects(write, outcome, ids);
+        for (int i = 0; i < outcome.Sends.Count; i++)
         {
             Sends.Add(write.Tables, write.Context, write.Key, write.Row, outcome.Sends[i], ids);
         }

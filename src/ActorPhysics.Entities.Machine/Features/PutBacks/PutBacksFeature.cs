@@ -115,6 +115,7 @@ internal sealed class PutBacksFeature : Feature
         }
 
         row.Count++;
+        row.PeriodDoubt = null;
         WorkUnderWay.Undo(write, back, row, hasStagedTimers);
         Save(write.Tables, write.Entity, row);
         ExportedRequests.PutBack(write, row, back.Awaited);

@@ -85,6 +85,8 @@ public sealed class WorkUnderWayTests
         await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox", "--dead")).Contains("skipped periods"));
 
         Assert.Contains("1 entities have a repeating timer", warning, StringComparison.Ordinal);
+        string lines = Path.Combine(cluster.Folder, "meter.jsonl");
+        Assert.Contains("a repeating timer", (await cluster.RunAsync("entities", "import", lines, "--force", "--dry-run")).Errors);
         Assert.Single(_keys);
         await cluster.SucceedsAsync("outbox", "requeue", "--all", "--force");
         await cluster.EntitiesOf(1).States<WalletState>().WaitUntilAsync("a", meter => meter.Credits == 1).WaitAsync(CommandLine.Patience);

@@ -1,0 +1,26 @@
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Cli.Entities;
+
+/// <summary>Counts the entities of an export or import whose repeating timers would skip periods if they were put back now.</summary>
+internal sealed class SkippingTimers
+{
+    private long _entities;
+
+    public void Count(PutBack? contents)
+    {
+        ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        _entities += contents?.Timers.Any(timer => Calendar.IsDueAgainBy(timer, now)) == true ? 1 : 0;
+    }
+
+    public void Warn()
+    {
+        if (_entities > 0)
+        {
+            Console.Error.WriteLine(
+                $"{_entities} entities have a repeating timer that has been due several times since the backup, and fires only once for them. "
+                + "If later firings do the work of the skipped periods, it has new idempotency keys.");
+        }
+    }
+}
