@@ -165,7 +165,7 @@ internal static class EntityCommands
 
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
-            Conclude(write, origin, reply, outcome.NextDue, outcome.KeepsReceipt || SharedReceipts.IsNoted(write.Tables, write.Entity, origin));
+            Conclude(write, outcome, origin, reply);
         }
 
         if (outcome.PutBack is { AsOf: not 0 and var asOf })
@@ -202,12 +202,13 @@ internal static class EntityCommands
     }
 
     /// <summary>Ends the call, message or timer that the handler was given, so that it takes effect once.</summary>
-    private static void Conclude(in EntityWrite write, Origin origin, CallReply reply, ulong nextDue, bool keepsReceipt)
+    private static void Conclude(in EntityWrite write, Outcome outcome, Origin origin, CallReply reply)
     {
+        bool keepsReceipt = outcome.KeepsReceipt || SharedReceipts.IsNoted(write.Tables, write.Entity, origin);
         Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context, keepsReceipt);
         if (origin.TimerToken != 0 && (!write.Context.IsDecided || TimerRows.FindAwaited(write.Tables, write.Entity, origin) is not null))
         {
-            TimerRows.Complete(write.Tables, write.Entity, origin.Timer, write.Context.Time, nextDue);
+            TimerRows.Complete(write.Tables, write.Context, write.Entity, origin.Timer, outcome.NextDue, outcome);
         }
     }
 
@@ -240,16 +241,17 @@ internal static class EntityCommands
     {
         EntityTables tables = write.Tables;
         ReadOnlySpan<byte> entity = write.Entity;
+        TimerRow? timer = outcome.Origin is { TimerToken: not 0 } firing ? TimerRows.FindAwaited(tables, entity, firing) : null;
         (ByteString? cause, ulong headStart, TimeRange? firstRun) = outcome.Origin switch
         {
-            { TimerToken: not 0 } origin when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
-                (EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, write.Context), timer.FirstRun),
+            _ when timer is not null => (EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, write.Context), timer.FirstRun),
             { Caller: 0 } origin => (EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs, origin.FirstRun),
             _ => default,
         };
         return new OutcomeIds(write.Context, cause, headStart, FirstRuns.OfOutcome(tables, entity, outcome, firstRun))
         {
             StepRequests = StepRequestLog.Of(write, outcome, isOfClient: cause is null),
+            Skipped = timer is null ? null : SkippedPeriods.After(tables, write.Context, entity, timer, outcome),
         };
     }
 }

@@ -245,6 +245,7 @@ internal sealed class Batch(
             if (call.IsDelivery)
             {
                 KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
+                Marks.MarkSkippedPeriods(outcome, call.Call.Message, source, known);
                 runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
             }
 
@@ -270,6 +271,11 @@ internal sealed class Batch(
         if (call.Repair.Steering == Steering.Retry)
         {
             runtime.Crashes.Pardon(owner.Key);
+        }
+
+        if (call.Repair.Steering == Steering.Confirm && machineVersion is > 1 and < EntityRequests.SkippedPeriodsVersion)
+        {
+            throw new RefusedException("Its shard keeps no skipped periods until all nodes are upgraded.");
         }
 
         if (call.Repair.Steering != Steering.None)

@@ -19,8 +19,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
 
     public ulong DueOfFiring { get; init; }
 
-    /// <inheritdoc cref="WorkSource.SkipsPeriods"/>
-    public bool SkipsPeriods { get; init; }
+    public TimerDoubt DoubtOfFiring { get; init; }
 
     public RestoreHistory Restores { get; init; }
 
@@ -59,27 +58,30 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         return marks with { AreRead = true, Erasure = erasure, PutBackToken = token, IsPutBack = isPutBack, IsUnsettled = isUnsettled };
     }
 
-    public static EntityMarks OfFiring(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
+    public static EntityMarks OfFiring(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now) => new()
     {
-        ulong headStart = HeadStart.Of(tables, timer, now);
-        ulong formerEnd = Math.Min(timer.Due + HeadStart.LengthOf(headStart), now.UnixMilliseconds);
-        return new EntityMarks
-        {
-            Firing = EffectIds.OfFiring(entity, timer),
-            HeadStartOfFiring = headStart,
-            DueOfFiring = timer.Due,
-            SkipsPeriods = Calendar.IsDueAgainBy(timer, formerEnd),
-        };
-    }
+        Firing = EffectIds.OfFiring(entity, timer),
+        HeadStartOfFiring = HeadStart.Of(tables, timer, now),
+        DueOfFiring = timer.Due,
+        DoubtOfFiring = TimerDoubt.Read(tables, entity, timer, now),
+    };
 
     public WorkSource SourceOf(Origin origin, int machineVersion, ulong nowMs) =>
         new(machineVersion, origin, Firing, HeadStartOfFiring)
         {
             DueOfFiring = DueOfFiring,
-            SkipsPeriods = SkipsPeriods && origin.TimerToken != 0,
             Restores = Restores,
             NowMs = nowMs,
         };
+
+    /// <inheritdoc cref="TimerDoubt.ApplyTo"/>
+    public void MarkSkippedPeriods(Outcome outcome, Message message, WorkSource source, EntityType type)
+    {
+        if (DoubtOfFiring != default && source.Origin is { TimerToken: not 0 } firing)
+        {
+            DoubtOfFiring.ApplyTo(outcome, firing.Timer, type.FindHandler(message.Name), source.MachineVersion);
+        }
+    }
 
     /// <summary>A repeated message that first came before the step's delay does not see that as overdue. A noted answer has its own time.</summary>
     public WaitEnds? EndsFor(EntityCall call, WaitEnds? ends)

@@ -70,6 +70,7 @@ internal sealed partial class HandlerLog(NodeCore node)
                 { Steering: Steering.Pause } => "paused",
                 { Steering: Steering.Resume } => "resumed",
                 { Steering: Steering.Retry } => "retried the work of",
+                { Steering: Steering.Confirm } => "confirmed the state of",
                 { Erases: true } => "erased",
                 { Deleted: true } => "deleted",
                 _ => "set the state of",

@@ -78,6 +78,12 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = ImportedWork.WithOwnUpgrade(outcome.PutBack, Repair.AsOf, marks.Restores);
         }
 
+        bool keepsTimers = version != 0 && Repair.AsOf > 0 && outcome.PutBack is { ReplacesTimers: false };
+        if (keepsTimers && machineVersion is 1 or >= EntityRequests.SkippedPeriodsVersion)
+        {
+            outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
+        }
+
         if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })
         {
             // A state alone also ends the wait of the entity's messages.

@@ -28,6 +28,7 @@ internal static class EntitiesCommand
             ProcessCommands.Steer(access, "retry", Steering.Retry, "Attempt an entity's failing timers, messages and calls now"),
             ProcessCommands.Steer(access, "pause", Steering.Pause, "Hold an entity's timers, messages and calls back"),
             ProcessCommands.Steer(access, "resume", Steering.Resume, "Let a paused entity go on"),
+            ConfirmCommand.Create(access),
             Export(access),
             new EntityRepairCommands(access).Put(),
             new EntityRepairCommands(access).Delete(),

@@ -129,7 +129,7 @@ internal static class ProcessCommands
         return Print([$"whatever fails for {entity.Key.ToStringUtf8()} is attempted now"]);
     }
 
-    private static async Task SendAsync(EntityCaller caller, ByteString key, Steering steering, CancellationToken cancellation)
+    public static async Task SendAsync(EntityCaller caller, ByteString key, Steering steering, CancellationToken cancellation)
     {
         var message = new Message { Name = Names.RepairMessage };
         var call = new EntityCall { Key = key, Origin = new Origin(), Message = message, Repair = new Repair { Steering = steering } };

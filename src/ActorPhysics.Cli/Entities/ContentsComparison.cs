@@ -30,7 +30,7 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
     private static Item Compact(Item item) => new(item) { Value = JsonEscapes.Compact(item.Value) };
 
     private static TimerRow Compact(TimerRow timer) =>
-        new(timer) { HeadStartMs = 0, FirstRun = null, Message = { Json = JsonEscapes.Compact(timer.Message.Json) } };
+        new(timer) { HeadStartMs = 0, FirstRun = null, Skipped = null, Message = { Json = JsonEscapes.Compact(timer.Message.Json) } };
 
     private async Task<bool> HasCollectionsAsync(EntityRow row, CollectionEdits[] wanted)
     {

@@ -20,7 +20,7 @@ internal sealed class SkippingTimers
         {
             Console.Error.WriteLine(
                 $"{_entities} entities have a repeating timer that has been due several times since the backup, and fires only once for them. "
-                + "If later firings do the work of the skipped periods, it has new idempotency keys.");
+                + "After a put-back, its calls and messages are held unless its message has [MaySkipPeriods].");
         }
     }
 }

@@ -23,6 +23,9 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
     /// <summary>Whether the shard still derives ids as release 0.5.0 does.</summary>
     public bool HasLegacyKeys { get; init; }
 
+    /// <summary>Whether the shard cannot store <see cref="SkippedPeriods"/> yet.</summary>
+    public bool ForgetsSkippedPeriods { get; init; }
+
     /// <summary>When the scheduler began, or the paused queues last changed.</summary>
     public LogTime ServingSince { get; set; }
 

@@ -29,7 +29,11 @@ internal static class RestoredWork
             && RepeatedWaits.HoldsBack(view.Tables, firing.Owner, timer, view.ServingSince, view.Time, view.Paused.Contains);
     }
 
-    /// <summary>Only an upgraded shard gives a schedule's late message its first id, and tells the receivers that work is of release 0.5.0.</summary>
+    /// <summary>
+    /// Only an upgraded shard gives a schedule's late message its first id, tells the receivers that work is of release 0.5.0, and keeps the
+    /// periods that a timer skips.
+    /// </summary>
     private static bool AwaitsUpgrade(ShardView view) =>
-        view.HasLegacyKeys && (HeadStart.AwaitsTime(view.Tables) || view.Time.UnixMilliseconds < view.Tables.Catalog.RestoredAt + UpgradeWaitMs);
+        view.ForgetsSkippedPeriods
+        && (HeadStart.AwaitsTime(view.Tables) || view.Time.UnixMilliseconds < view.Tables.Catalog.RestoredAt + UpgradeWaitMs);
 }

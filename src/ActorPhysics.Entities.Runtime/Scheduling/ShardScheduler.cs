@@ -191,6 +191,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             HasLegacyKeys = _replica.Engine.State.MachineVersion < EntityRequests.KeptStateVersion,
+            ForgetsSkippedPeriods = _replica.Engine.State.MachineVersion < EntityRequests.SkippedPeriodsVersion,
             Pressure = _node.ClientPressure.At(_node.Loop.Now),
             Tenants = _runtime.Caller.Tenants,
             FailuresOf = term.Services.FailuresOf,

@@ -6,6 +6,7 @@ namespace ActorPhysics.Entities.Jobs;
 /// <param name="After">The last id that the job has examined; null once it has examined all.</param>
 /// <param name="Pause">What the rate allots to the batch that began at <paramref name="BeganAt"/>.</param>
 /// <param name="Start">The <see cref="Types.StoredCause"/> of all its messages. Null in a job of release 0.5.0, where each batch is a cause.</param>
+[MaySkipPeriods]
 internal sealed record ContinueJob<TMessage>(StartJob<TMessage> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause, string? Start = null);
 
 /// <summary>The rest of a job whose first keys cannot be had. It becomes a dead letter, and is delivered only by a forced requeue.</summary>

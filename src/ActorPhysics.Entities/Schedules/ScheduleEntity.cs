@@ -11,9 +11,12 @@ internal sealed record DeclareSchedule(string Cron, string TimeZone, DateTimeOff
 /// <summary>Declares other times than the stored ones. Release 0.5.0 does not know it, and so cannot take them for its own message.</summary>
 internal sealed record ChangeSchedule(DeclareSchedule Declaration);
 
+/// <summary>Each message of a schedule has the key of its own time, whichever firing sends it.</summary>
+[MaySkipPeriods]
 internal sealed record ScheduleDue;
 
 /// <summary>Of times that have replaced others. Release 0.5.0 lets it wait, whereas it would send its message at any times.</summary>
+[MaySkipPeriods]
 internal sealed record ChangedScheduleDue;
 
 /// <summary>It is refused, so that it stays among the dead letters until an operator has seen it.</summary>

@@ -1,8 +1,6 @@
-using System.Text;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -24,19 +22,14 @@ internal static partial class KeyDoubts
 
         if (source.MayRepeat || RepeatedWork.HasDoubt(outcome))
         {
-            MarkKeysByOrder(source.MayRepeat ? SendsOf(outcome) : SendsOf(outcome).Where(static send => send.HeadStartMs != 0));
+            MarkKeysByOrder(source.MayRepeat ? Sends.In(outcome) : Sends.In(outcome).Where(static send => send.HeadStartMs != 0));
         }
-
-        // Each message of a schedule has the key of its own time.
-        outcome.SkipsPeriods = source.SkipsPeriods && !Ascii.Equals(EntityRequests.TypeOf(entity.Span), ScheduleEntity.TypeName)
-            && (outcome.Sends.Count > 0 || outcome.Timers.Any(static timer => timer.Message is not null));
 
         bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);
         bool passesDoubtOn = source.IsInDoubt && outcome.Sends.Count + outcome.Timers.Count > 0;
         if ((raisesDoubt || passesDoubtOn) && source.MachineVersion < EntityRequests.LongCallsVersion)
         {
-            throw new EntityException(
-                EntityFailure.SetAside, "It repeats work whose idempotency keys are in doubt, and waits until all replicas are upgraded.");
+            throw AwaitingUpgrade();
         }
 
         if (raisesDoubt && logger is not null)
@@ -45,19 +38,20 @@ internal static partial class KeyDoubts
         }
     }
 
-    public static IEnumerable<Send> SendsOf(Outcome outcome) => outcome.Sends.SelectMany(static send => send.Questions.Append(send));
+    public static EntityException AwaitingUpgrade() =>
+        new(EntityFailure.SetAside, "It repeats work whose idempotency keys are in doubt, and waits until all replicas are upgraded.");
 
     /// <param name="lengthMs">For how long the former cluster may have gone on, if that exceeds the head start of the cause.</param>
     public static void Mark(Send send, KeyDoubt doubt, ulong lengthMs = 0) =>
         send.HeadStartMs = HeadStart.Combine(send.HeadStartMs, HeadStart.InDoubt(doubt, lengthMs));
 
     private static IEnumerable<ulong> HeadStartsOf(Outcome outcome) =>
-        SendsOf(outcome).Select(static send => send.HeadStartMs).Concat(outcome.Timers.Select(static timer => timer.HeadStartMs));
+        Sends.In(outcome).Select(static send => send.HeadStartMs).Concat(outcome.Timers.Select(static timer => timer.HeadStartMs));
 
     /// <summary>A subject was part of the key only if the former cluster did the work after its own upgrade.</summary>
     private static void RemoveSubjects(Outcome outcome)
     {
-        foreach (Send send in SendsOf(outcome).Where(static send => send.Subject != ""))
+        foreach (Send send in Sends.In(outcome).Where(static send => send.Subject != ""))
         {
             send.Subject = "";
             Mark(send, KeyDoubt.Release);

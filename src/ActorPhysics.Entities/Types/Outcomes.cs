@@ -22,7 +22,7 @@ internal static class Outcomes
 
     public static bool HasEffect(this Outcome outcome) =>
         outcome is not { ChangeCase: Outcome.ChangeOneofCase.None, CancelsCalls: false, PutBack: null, Steering: Steering.None, Settles: null }
-        || outcome is { KeepsReceipt: true } or { ReleasesAnswers: not null } or { SkipsPeriods: true }
+        || outcome is { KeepsReceipt: true } or { ReleasesAnswers: not null }
         || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count + outcome.ChangedTogether.Count > 0;
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
@@ -38,7 +38,6 @@ internal static class Outcomes
             outcome.Timers[i].SetAt = 0;
         }
 
-        outcome.SkipsPeriods &= machineVersion >= EntityRequests.UndoneMessagesVersion;
         outcome.FitSendsTo(machineVersion);
         if (machineVersion < EntityRequests.EventsVersion)
         {

@@ -67,7 +67,8 @@ internal sealed partial class SubjectWarnings
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "Repeating timers of '{Type}' skip periods that may have run before a restore or put-back. If later firings do the work of those "
-            + "periods, it has new idempotency keys. Only these entities' own requests with IHasSubject are held for that reason")]
+        Message = "Timers of '{Type}' have skipped periods that may have run before a restore or put-back, so the calls that follow from them are "
+            + "held as dead letters. Check these entities' states, and run 'actorphysics entities confirm'. If that work may be done twice "
+            + "without harm, put [MaySkipPeriods] on the timer's message")]
     private static partial void KeysFollowPeriods(ILogger logger, string type);
 }

@@ -13,9 +13,6 @@ internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = 
 {
     public ulong DueOfFiring { get; init; }
 
-    /// <summary>Whether it is a repeated firing that skips periods in which its timer may have fired before the restore or put-back.</summary>
-    public bool SkipsPeriods { get; init; }
-
     public RestoreHistory Restores { get; init; }
 
     public ulong NowMs { get; init; }

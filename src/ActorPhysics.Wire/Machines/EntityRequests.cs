@@ -90,6 +90,9 @@ internal static class EntityRequests
     /// <summary>From this version on, the undone answers and messages of handlers are dead letters until they are repeated.</summary>
     public const int UndoneMessagesVersion = 21;
 
+    /// <summary>From this version on, a timer keeps the periods that a restore or put-back has made it skip.</summary>
+    public const int SkippedPeriodsVersion = 22;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
@@ -167,7 +170,8 @@ internal static class EntityRequests
     /// <summary>Whether a timer from an export can be put back.</summary>
     public static bool IsValidInPutBack(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime, FirstDue: <= MaxTime }
-        and { Message: not null, Cause.Length: EffectIdBytes, DeadLetter.IsEmpty: true, FormerSetAt: 0, KeepsCause: false };
+        and { Message: not null, Cause.Length: EffectIdBytes, DeadLetter.IsEmpty: true, FormerSetAt: 0, KeepsCause: false }
+        and { IsOfClient: false, Skipped: null or { From: <= MaxTime, To: <= MaxTime } };
 
     public static bool IsValidInPutBack(AwaitedWork work) =>
         work is { Id.Length: EffectIdBytes, Since: <= MaxTime, Send: { HasCancel: false, Questions.Count: 0 } } && IsValid(work.Send);
@@ -175,6 +179,11 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
+        if (RepeatedWork.HasSkippedPeriods(command))
+        {
+            return SkippedPeriodsVersion;
+        }
+
         int version = command is { EraseResult: not null } or { PutBackPage: not null } or { Commit.HasExpectedErasure: true } ? TombstoneVersion
             : command.GateMessage is not null ? LongCallsVersion
             : command.Close is not null ? SchedulerVersion
@@ -308,7 +317,8 @@ internal static class EntityRequests
                 return false;
             }
 
-            if ((outcome.Settles is not null && !MaySettle(outcome, i)) || outcome is { SkipsPeriods: true, Origin: null or { TimerToken: 0 } })
+            bool mustBeFiring = outcome is { SkipsPeriods: true } or { MadeUpThrough: not 0 } or { AddsSkipped: true };
+            if ((outcome.Settles is not null && !MaySettle(outcome, i)) || (mustBeFiring && outcome.Origin is null or { TimerToken: 0 }))
             {
                 return false;
             }
@@ -323,7 +333,7 @@ internal static class EntityRequests
     private static bool IsValid(Outcome outcome) =>
         IsValid(outcome.Origin)
             && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
-        && outcome is { Steering: >= Steering.None and <= Steering.Resume }
+        && outcome is { Steering: >= Steering.None and <= Steering.Confirm }
         && (!outcome.Erases || (outcome.ChangeCase != Outcome.ChangeOneofCase.None && outcome.ChangedTogether.All(static key => IsKey(key.Span))))
         && (outcome.PutBack is null || ((outcome.HasState || outcome.HasPatch) && IsValid(outcome.PutBack)))
         && (outcome.Events.Count == 0 || outcome.Events.All(static each => each.Name.Length > 0))
@@ -331,17 +341,19 @@ internal static class EntityRequests
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
 
-    /// <summary>Only the machine writes what a timer knows of dead letters and rewinds.</summary>
+    /// <summary>Only the machine writes what a timer knows of dead letters, rewinds and skipped periods.</summary>
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
-        and { Cause.Length: 0 or EffectIdBytes, DeadLetter.IsEmpty: true, IsDead: false, FirstDue: 0, FormerSetAt: 0 };
+        and { Cause.Length: 0 or EffectIdBytes, DeadLetter.IsEmpty: true, IsDead: false, FirstDue: 0, FormerSetAt: 0 }
+        and { IsOfClient: false, Skipped: null };
 
     private static bool IsValid(Ticket? ticket) =>
         ticket is { Limit: > 0, Time: <= MaxTime, Lane: { Length: <= 2 * MaxKeyBytes, Span: [(byte)'l', .. var lane] } }
         && lane.IndexOf((byte)0) is > 0 and var end && IsKey(lane[..end]);
 
     private static bool IsValid(PutBack back) =>
-        back.AsOf <= MaxTime && back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack);
+        back is { AsOf: <= MaxTime, KeepsTimersSince: <= MaxTime }
+        && back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack);
 
     private static bool IsValid(PutBackPage page) =>
         page is { Token: not 0, Number: > 0 } && (page.Items is null || IsValid(page.Items))

@@ -31,6 +31,22 @@ internal static class RepeatedWork
         return command.Close?.FirstRun is not null || HasFirstRun(command.PutBackPage?.Timers) || HasFirstRun(command.PutBackPage?.StagedTimers);
     }
 
+    /// <summary>Whether it needs <see cref="EntityRequests.SkippedPeriodsVersion"/>.</summary>
+    public static bool HasSkippedPeriods(EntityRequest command)
+    {
+        for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
+        {
+            Outcome outcome = command.Commit.Outcomes[i];
+            if (outcome is { MadeUpThrough: not 0 } or { AddsSkipped: true } or { Steering: Steering.Confirm }
+                || outcome.PutBack is { KeepsTimersSince: not 0 } || HasSkippedPeriods(outcome.PutBack?.Timers))
+            {
+                return true;
+            }
+        }
+
+        return HasSkippedPeriods(command.PutBackPage?.Timers) || HasSkippedPeriods(command.PutBackPage?.StagedTimers);
+    }
+
     /// <summary>The origin of a message as a shard of any version takes it.</summary>
     public static Origin? WithoutFirstRun(Origin? origin) => origin?.FirstRun is null ? origin : new Origin(origin) { FirstRun = null };
 
@@ -56,6 +72,8 @@ internal static class RepeatedWork
         || outcome.PutBack?.Awaited.Any(static work => work.FirstRun is not null) == true;
 
     private static bool HasFirstRun(IList<TimerRow>? timers) => timers is { Count: > 0 } && timers.Any(static timer => timer.FirstRun is not null);
+
+    private static bool HasSkippedPeriods(IList<TimerRow>? timers) => timers?.Any(static timer => timer.Skipped is not null) == true;
 
     private static bool HasDoubt(Send send) => send.HeadStartMs != 0 || (send.Questions.Count > 0 && send.Questions.Any(HasDoubt));
 

@@ -49,7 +49,12 @@ public abstract class LoanHarness
 
     private protected async Task DeliverAsync(TestShard shard, Attempt attempt)
     {
-        await HandleAsync(shard, attempt.Item.Call, shard.OriginOf(attempt), attempt.Item.Id);
+        Origin origin = shard.OriginOf(attempt);
+        if (origin.TimerToken != 0 || Receipts.Find(shard.Machine.Tables, attempt.Item.Call.Key.Span, origin.Receipt.Span) is null)
+        {
+            await HandleAsync(shard, attempt.Item.Call, origin, attempt.Item.Id);
+        }
+
         shard.End(attempt, AttemptResult.Done());
     }
 
@@ -57,12 +62,14 @@ public abstract class LoanHarness
     {
         EntityType type = Build.Find(call.Key.Span)!;
         EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
-        WorkSource source = SourceOf(shard, call.Key, origin) with { Firing = id };
+        EntityMarks marks = MarksOf(shard, call.Key, origin);
+        WorkSource source = marks.SourceOf(origin, shard.State.MachineVersion, shard.Now) with { Firing = id };
         WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
         var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source, WaitEnds = ends, Flows = new FlowHost(Log) };
         var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
         (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services, now: now);
         KeyDoubts.Check(outcome, source, call.Key, logger: null);
+        marks.MarkSkippedPeriods(outcome, call.Message, source, type);
         outcome.Origin = origin;
         outcome.NextDue = call.Schedule is null ? 0 : Calendar.FindNext(call.Schedule, shard.Now);
         outcome.FitTo(shard.State.MachineVersion, row.State);
@@ -70,13 +77,12 @@ public abstract class LoanHarness
         Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
     }
 
-    private static WorkSource SourceOf(TestShard shard, ByteString entity, Origin origin)
+    private static EntityMarks MarksOf(TestShard shard, ByteString entity, Origin origin)
     {
         EntityTables tables = shard.Machine.Tables;
         TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
         var now = new LogTime(shard.Now);
         EntityMarks marks = timer is null ? default : EntityMarks.OfFiring(tables, entity.Span, timer, now);
-        marks = marks with { Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, now) };
-        return marks.SourceOf(origin, shard.State.MachineVersion, shard.Now);
+        return marks with { Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, now) };
     }
 }

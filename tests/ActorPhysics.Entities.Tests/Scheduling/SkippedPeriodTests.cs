@@ -1,179 +1,387 @@
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using static ActorPhysics.Entities.Tests.Scheduling.HourlyLoan;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
-/// <summary>A repeating timer bills each hour. It comes back from a backup, and fires once for all the hours since.</summary>
+/// <summary>A timer bills each hour. Its entity comes back from a backup, and lacks the hours since. The tests start on a Friday at 8:00.</summary>
 public sealed class SkippedPeriodTests : LoanHarness
 {
+    private const string Loan = "loan/a";
+    private const ulong MinuteMs = 60_000;
+
+    private readonly List<OwedItem> _lostCalls = [];
+
     public SkippedPeriodTests() => Build = BuildOf(typeof(HourlyLoan));
 
-    public enum Detour
+    public enum Return
     {
-        None,
-        Message,
-        Timer,
+        Restore,
+        PutBack,
+        PutBackWithoutTimers,
     }
 
-    public static TheoryData<bool, bool, int, bool> Cases
+    public static TheoryData<Kind, Return, Detour, bool> Ways
     {
         get
         {
-            TheoryData<bool, bool, int, bool> cases = [];
-            foreach ((bool isCron, bool isRestored) in ((bool, bool)[])[(false, false), (false, true), (true, false), (true, true)])
+            TheoryData<Kind, Return, Detour, bool> ways = [];
+            foreach ((Kind kind, Return way, Detour detour, bool startsLater) in
+                from kind in Enum.GetValues<Kind>()
+                from way in Enum.GetValues<Return>()
+                from detour in Enum.GetValues<Detour>()
+                from startsLater in (bool[])[false, true]
+                select (kind, way, detour, startsLater))
             {
-                cases.Add(isCron, isRestored, 1, true);
-                cases.Add(isCron, isRestored, 2, true);
-                cases.Add(isCron, isRestored, 2, false);
+                ways.Add(kind, way, detour, startsLater);
             }
 
-            return cases;
+            return ways;
         }
     }
 
-    [Theory]
-    [MemberData(nameof(Cases))]
-    public async Task A_subject_is_held_if_a_skipped_period_may_have_had_it(bool isCron, bool isRestored, int periods, bool hasSubject)
+    public static TheoryData<Kind, Return> Skipping => new()
     {
-        TestShard former = await OpenAsync(new Open(isCron, hasSubject));
-        TestShard shard = isRestored ? former.Restore(incarnation: 8) : former;
-        PutBack line = former.Export("loan/a");
-        await RunAsync(former, [.. Enumerable.Repeat(HourMs, periods)]);
-        HashSet<string> firstKeys = [.. CallsOf(former).Select(call => call.Id.ToBase64())];
-        shard.Now = former.Now + 60_000;
-        if (!isRestored)
-        {
-            shard.Commit("loan/a", new Outcome { PutBack = line });
-        }
+        { Kind.Periodic, Return.Restore },
+        { Kind.Periodic, Return.PutBack },
+        { Kind.Cron, Return.Restore },
+        { Kind.Cron, Return.PutBack },
+        { Kind.RenewedPeriodic, Return.Restore },
+        { Kind.RenewedCron, Return.Restore },
+        { Kind.RenewedCron, Return.PutBack },
+        { Kind.Periodic, Return.PutBackWithoutTimers },
+        { Kind.Cron, Return.PutBackWithoutTimers },
+        { Kind.Chain, Return.PutBackWithoutTimers },
+    };
 
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task No_numbered_bill_goes_out_under_a_second_key(Kind kind, Return way, Detour detour, bool startsLater)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind, Detour: detour) { StartsLater = startsLater }, way, hours: 4);
+
+        await RunHoursAsync(shard, 8);
+
+        Assert.InRange(_lostCalls.Count, 3, 4);
+        AssertKeysAreRight(shard);
+        Assert.NotEmpty(NewCallsOf(shard).Concat(HeldMessagesOf(shard)));
+    }
+
+    [Theory]
+    [InlineData(Kind.Periodic, Return.Restore, false)]
+    [InlineData(Kind.Periodic, Return.PutBack, true)]
+    [InlineData(Kind.Cron, Return.Restore, true)]
+    [InlineData(Kind.Cron, Return.PutBack, false)]
+    public async Task No_bill_of_the_clock_goes_out_under_the_key_of_another(Kind kind, Return way, bool hasSubject)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind, hasSubject, ByClock: true), way, hours: 3);
+
+        await RunHoursAsync(shard, 4);
+
+        AssertKeysAreRight(shard);
+        Assert.Equal([true, true, true, false, false], HoldsOf(shard));
+    }
+
+    [Theory]
+    [MemberData(nameof(Skipping))]
+    public async Task As_many_firings_are_held_as_the_state_lacks(Kind kind, Return way)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind), way, hours: 3);
+
+        await RunHoursAsync(shard, 6);
+
+        // A timer that stays does not know at which end of the lost time it has fired.
+        int held = way == Return.PutBackWithoutTimers && kind != Kind.Cron ? 4 : 3;
+        Assert.Equal([.. Enumerable.Repeat(true, held), false], HoldsOf(shard)[..(held + 1)]);
+        Assert.All(OwedListing.ReadDead(shard.Machine.Tables), letter => Assert.Contains("'entities confirm'.", letter.Reason));
+    }
+
+    [Fact]
+    public async Task A_calendar_counts_its_times_and_not_the_hours_between_them()
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Cron) { Cron = "0 9-11 * * *" }, Return.Restore, hours: 3);
+
+        await RunHoursAsync(shard, 24);
+
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
+    [Fact]
+    public async Task The_doubt_outlasts_an_outage_and_a_restart()
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
         await RunAsync(shard, 1);
 
-        OwedItem repeat = CallsOf(shard).MaxBy(call => call.Number)!;
-        bool hasNewKey = !firstKeys.Contains(repeat.Id.ToBase64());
-        Assert.Equal((periods == 2 && hasSubject, hasNewKey), (hasNewKey, !repeat.HeldAs.IsEmpty));
-        Assert.Equal(isRestored ? 1 : periods + 1, CallsOf(shard).Length);
+        shard = shard.Restart();
+        await RunAsync(shard, 100 * HourMs, HourMs, HourMs);
+
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
+    [Theory]
+    [InlineData(Kind.Periodic, Return.Restore)]
+    [InlineData(Kind.Periodic, Return.PutBack)]
+    [InlineData(Kind.Cron, Return.Restore)]
+    [InlineData(Kind.Cron, Return.PutBack)]
+    [InlineData(Kind.RenewedCron, Return.Restore)]
+    [InlineData(Kind.RenewedCron, Return.PutBack)]
+    public async Task A_single_overdue_period_has_its_own_key(Kind kind, Return way)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind), way, hours: 1);
+
+        await RunHoursAsync(shard, 2);
+
+        Assert.Equal([false, false, false], HoldsOf(shard));
+        Assert.Equal(Assert.Single(_lostCalls).Id, NewCallsOf(shard)[0].Id);
+    }
+
+    [Theory]
+    [InlineData(Kind.Chain, false)]
+    [InlineData(Kind.Periodic, true)]
+    public async Task Timers_that_repeat_each_period_hold_nothing(Kind kind, bool startsLater)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind) { StartsLater = startsLater }, Return.Restore, hours: 4);
+
+        await RunHoursAsync(shard, 5);
+
+        Assert.DoesNotContain(true, HoldsOf(shard));
+        Assert.Equal(_lostCalls.Select(call => call.Id), NewCallsOf(shard).Take(_lostCalls.Count).Select(call => call.Id));
+    }
+
+    [Theory]
+    [InlineData(Kind.Periodic)]
+    [InlineData(Kind.Cron)]
+    public async Task The_periods_of_an_outage_hold_nothing(Kind kind)
+    {
+        TestShard shard = await OpenAsync(new Terms(kind));
+
+        await RunAsync(shard, 3 * HourMs, HourMs);
+
+        Assert.Equal([false, false], HoldsOf(shard));
+    }
+
+    [Theory]
+    [InlineData(Return.Restore)]
+    [InlineData(Return.PutBack)]
+    [InlineData(Return.PutBackWithoutTimers)]
+    public async Task A_timer_that_may_skip_periods_holds_nothing(Return way)
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic) { IsDeclared = true }, way, hours: 3);
+
+        await RunHoursAsync(shard, 2);
+
+        Assert.Equal([false], HoldsOf(shard).Distinct());
+        Assert.Null(Assert.Single(shard.Export(Loan).Timers).Skipped);
+    }
+
+    [Theory]
+    [MemberData(nameof(Skipping))]
+    public async Task Only_a_confirmation_ends_the_doubt(Kind kind, Return way)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind), way, hours: 5);
+        await RunAsync(shard, way == Return.PutBackWithoutTimers ? HourMs : 1);
+
+        Assert.Equal(1, shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
+        await RunAsync(shard, HourMs);
+        Confirm(shard);
+        await RunAsync(shard, HourMs, HourMs);
+
+        Assert.Equal([false, true, false, false], HoldsOf(shard));
+    }
+
+    [Theory]
+    [InlineData(Return.Restore)]
+    [InlineData(Return.PutBack)]
+    public async Task A_confirmation_may_come_before_the_first_firing(Return way)
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), way, hours: 3);
+
+        Confirm(shard);
+        await RunHoursAsync(shard, 1);
+
+        Assert.Equal([false, false], HoldsOf(shard));
+    }
+
+    [Fact]
+    public async Task A_confirmation_in_the_backup_does_not_count_for_its_restore()
+    {
+        TestShard shard = await OpenAsync(new Terms(Kind.Periodic));
+        Confirm(shard);
+
+        shard = shard.Restore(incarnation: 8);
+        await RunAsync(shard, 3 * HourMs);
+
+        Assert.Equal([true], HoldsOf(shard));
+    }
+
+    [Theory]
+    [InlineData(Return.Restore)]
+    [InlineData(Return.PutBack)]
+    public async Task A_backup_keeps_the_doubt(Return way)
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
+        await RunAsync(shard, 1);
+
+        if (way == Return.Restore)
+        {
+            shard = shard.Restore(incarnation: 9, generation: 10);
+        }
+        else
+        {
+            shard.Commit(Loan, new Outcome { PutBack = shard.Export(Loan) });
+        }
+
+        await RunAsync(shard, HourMs, HourMs, HourMs);
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
+    [Fact]
+    public async Task A_timer_that_is_set_again_keeps_the_doubt_and_other_work_has_none()
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
+        await RunAsync(shard, 1);
+
+        Send(shard, new Terms(Kind.Periodic), new Bill(77, HasSubject: false));
+        await RunHoursAsync(shard, 3);
+
+        Assert.Equal([true, false, true, true, false], HoldsOf(shard));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_periods_of_an_outage_hold_nothing(bool isCron)
+    public async Task A_timer_that_stays_is_certain_if_no_firing_has_led_to_it(bool isSetAfterBackup)
     {
-        TestShard shard = await OpenAsync(new Open(isCron, HasSubject: true));
+        var shard = new TestShard(EntityMachine.Definition.Version);
+        TimerRow timer = new(TestShard.Timer("bill", shard.Now + HourMs)) { Message = Encode(new Bill(1, HasSubject: false)) };
+        if (isSetAfterBackup)
+        {
+            shard.Commit(Loan, TestShard.Setting(timer));
+        }
+        else
+        {
+            Send(shard, new Terms(Kind.Periodic));
+            await RunAsync(shard, 0);
+        }
 
-        await RunAsync(shard, 3 * HourMs);
-
-        Assert.Empty(Assert.Single(CallsOf(shard)).HeldAs);
-    }
-
-    [Theory]
-    [InlineData(Detour.Message)]
-    [InlineData(Detour.Timer)]
-    public async Task A_subject_is_held_after_a_detour(Detour detour)
-    {
-        TestShard shard = await RestoreAfterThreeHoursAsync(new Open(IsCron: false, HasSubject: true, detour));
-
-        await RunAsync(shard, 1, 60_000);
-
-        Assert.NotEmpty(Assert.Single(CallsOf(shard)).HeldAs);
-        Assert.EndsWith("requeue it with --force.", OwedListing.ReadDead(shard.Machine.Tables).Single().Reason.Split(" It is number")[0]);
-    }
-
-    [Fact]
-    public async Task Later_firings_are_held_until_an_operator_decides()
-    {
-        TestShard shard = await RestoreAfterThreeHoursAsync(new Open(IsCron: false, HasSubject: true));
-
-        await RunAsync(shard, 1, HourMs);
-        Assert.Equal(2, shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
+        shard.Wait(MinuteMs);
+        shard.Commit(Loan, new Outcome { PutBack = new PutBack { KeepsTimersSince = isSetAfterBackup ? TestShard.Start - 1 : shard.Now - 1 } });
         await RunAsync(shard, HourMs);
 
-        Assert.Equal([false, false, false], CallsOf(shard).Select(call => !call.HeldAs.IsEmpty));
+        Assert.Equal([false], HoldsOf(shard));
     }
 
     [Fact]
-    public async Task Only_the_timer_is_in_doubt_and_only_for_as_long_as_it_was_overdue()
+    public async Task A_firing_that_is_given_up_and_requeued_is_held_and_so_are_the_next()
     {
-        TestShard shard = await RestoreAfterThreeHoursAsync(new Open(IsCron: false, HasSubject: true));
-        await RunAsync(shard, 1);
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
+        shard.Wait(1);
+        shard.End(Assert.Single(shard.Plan()), AttemptResult.Dead("It throws."));
+        Assert.Empty(shard.Plan());
 
-        Send(shard, new Due(HasSubject: true));
-        await RunAsync(shard, 1, HourMs, HourMs, HourMs);
+        Assert.Equal(1, shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        await RunHoursAsync(shard, 3);
 
-        Assert.Equal([true, false, true, true, false], CallsOf(shard).Select(call => !call.HeldAs.IsEmpty));
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
+    [Fact]
+    public async Task A_firing_in_doubt_waits_for_the_upgrade()
+    {
+        TestShard shard = (await OpenAsync(new Terms(Kind.Periodic), EntityRequests.UndoneMessagesVersion)).Restore(incarnation: 8);
+
+        EntityException waits = await Assert.ThrowsAsync<EntityException>(() => RunAsync(shard, 3 * HourMs));
+
+        Assert.Equal(EntityFailure.SetAside, waits.Failure);
+        Assert.Empty(HoldsOf(shard));
+    }
+
+    [Fact]
+    public async Task A_log_of_version_21_holds_only_subjects_until_an_operator_decides()
+    {
+        TestShard shard = (await OpenAsync(new Terms(Kind.Periodic), EntityRequests.UndoneMessagesVersion)).Restore(incarnation: 8);
+        shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
+
+        Fire(3 * HourMs, skipsPeriods: true);
+        Fire(HourMs, skipsPeriods: false);
+        Assert.Equal([true, false, true, false], HoldsOf(shard));
+        shard.ChangeDead(DeadLetterAction.ForceRequeue);
+        Fire(HourMs, skipsPeriods: false);
+
+        Assert.Equal([false], HoldsOf(shard).Distinct());
+        Assert.Null(Assert.Single(shard.Export(Loan).Timers).Skipped);
+
+        void Fire(ulong pauseMs, bool skipsPeriods)
+        {
+            shard.Wait(pauseMs);
+            Send named = new(TestShard.Call("cards")) { Subject = "May" };
+            shard.Handle(Assert.Single(shard.Plan()), new Outcome { Sends = { named, TestShard.Call("cards") }, SkipsPeriods = skipsPeriods });
+            Assert.Empty(shard.Plan());
+        }
     }
 
     private static OwedItem[] CallsOf(TestShard shard) =>
-        [.. OwedListing.ReadAll(shard.Machine.Tables).Where(item => item.Call.AnswerToken != 0)];
+        [.. OwedListing.ReadAll(shard.Machine.Tables).Where(item => item.Call.AnswerToken != 0).OrderBy(item => item.Number)];
 
-    private async Task<TestShard> OpenAsync(Open open)
+    private static IEnumerable<OwedItem> HeldMessagesOf(TestShard shard) =>
+        OwedListing.ReadAll(shard.Machine.Tables).Where(item => item is { Queue: OwedQueues.Messages, HeldAs.IsEmpty: false });
+
+    private static void Confirm(TestShard shard)
     {
-        var shard = new TestShard(EntityMachine.Definition.Version);
-        Send(shard, open);
+        ulong version = shard.Machine.Tables.RowOf("loan/a"u8).Version;
+        var outcome = new Outcome { Origin = new Origin(), Reply = new CallReply(), Steering = Steering.Confirm };
+        var commit = new Commit { ExpectedVersion = version, Outcomes = { outcome } };
+        Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = ByteString.CopyFromUtf8(Loan), Commit = commit }));
+    }
+
+    private OwedItem[] NewCallsOf(TestShard shard) => [.. CallsOf(shard).Where(call => !_lostCalls.Exists(lost => lost.Number == call.Number))];
+
+    private bool[] HoldsOf(TestShard shard) => [.. NewCallsOf(shard).Select(call => !call.HeldAs.IsEmpty)];
+
+    /// <summary>What a provider would see of the calls that are not held: each bill under one key, and each key for one bill.</summary>
+    private void AssertKeysAreRight(TestShard shard)
+    {
+        (ByteString Key, string Bill)[] seen =
+        [
+            .. _lostCalls.Concat(NewCallsOf(shard).Where(call => call.HeldAs.IsEmpty))
+                .Select(call => (call.Id, call.Call.Message.Json.ToStringUtf8())).Distinct(),
+        ];
+        Assert.Distinct(seen.Select(each => each.Bill));
+        Assert.Distinct(seen.Select(each => each.Key));
+    }
+
+    private Task RunHoursAsync(TestShard shard, int hours) => RunAsync(shard, [1, .. Enumerable.Repeat(10 * MinuteMs, 6 * hours)]);
+
+    private async Task<TestShard> OpenAsync(Terms terms, int? version = null)
+    {
+        var shard = new TestShard(version ?? EntityMachine.Definition.Version);
+        Send(shard, terms);
         await RunAsync(shard, 0);
         return shard;
     }
 
-    private async Task<TestShard> RestoreAfterThreeHoursAsync(Open open)
+    /// <summary>Takes a backup, lets the loan go on for these hours and a few minutes, and takes it back.</summary>
+    private async Task<TestShard> GoBackAsync(Terms terms, Return way, int hours)
     {
-        TestShard shard = (await OpenAsync(open)).Restore(incarnation: 8);
-        shard.Now += (3 * HourMs) + 60_000;
+        TestShard former = await OpenAsync(terms);
+        former.Wait(1);
+        TestShard shard = way == Return.Restore ? former.Restore(incarnation: 8) : former;
+        PutBack line = way == Return.PutBackWithoutTimers ? new PutBack { KeepsTimersSince = former.Now } : former.Export(Loan);
+        ByteString state = former.Machine.Tables.RowOf("loan/a"u8).State;
+        await RunAsync(former, [.. Enumerable.Repeat(10 * MinuteMs, 6 * hours), 5 * MinuteMs]);
+        _lostCalls.AddRange(CallsOf(former));
+        shard.Now = former.Now + MinuteMs;
+        if (way != Return.Restore)
+        {
+            EntityRequest putBack = shard.RequestOf(Loan, new Outcome { PutBack = line });
+            putBack.Commit.Outcomes[0].State = state;
+            Assert.Equal(Verdict.Done, shard.Apply(putBack));
+        }
+
         return shard;
-    }
-
-    internal sealed record Open(bool IsCron, bool HasSubject, Detour Detour = Detour.None);
-
-    internal sealed record Due(bool HasSubject, Detour Detour = Detour.None);
-
-    internal sealed record Fee : IRequest<string>;
-
-    internal sealed record Interest(int Hour) : IRequest<string>, IHasSubject
-    {
-        string IHasSubject.Subject => $"{Hour}";
-    }
-
-    internal sealed class HourlyState
-    {
-        public int Paid { get; set; }
-    }
-
-    internal sealed class HourlyLoan : Entity<HourlyState>
-    {
-        public void Handle(Open open)
-        {
-            if (open.IsCron)
-            {
-                SetCronTimer("bill", "0 * * * *", "UTC", new Due(open.HasSubject, open.Detour));
-            }
-            else
-            {
-                SetTimer("bill", TimeSpan.FromHours(1), new Due(open.HasSubject, open.Detour), period: TimeSpan.FromHours(1));
-            }
-        }
-
-        public void Handle(Due due)
-        {
-            if (due.Detour == Detour.Message)
-            {
-                Send<HourlyLoan>(Id, due with { Detour = Detour.None });
-            }
-            else if (due.Detour == Detour.Timer)
-            {
-                SetTimer("charge", TimeSpan.FromMinutes(1), due with { Detour = Detour.None });
-            }
-            else if (due.HasSubject)
-            {
-                Call("cards", new Interest(Now.Hour));
-            }
-            else
-            {
-                Call("cards", new Fee());
-            }
-        }
-
-        public void Handle(Answer<Fee, string> _) => State.Paid++;
-
-        public void Handle(Answer<Interest, string> _) => State.Paid++;
     }
 }

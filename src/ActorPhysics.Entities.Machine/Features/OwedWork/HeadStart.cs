@@ -72,6 +72,10 @@ internal static class HeadStart
 
     public static bool AwaitsTime(EntityTables tables) => tables.Catalog is { RestoredClock: not 0, RestoredAt: 0 };
 
+    /// <summary>The former cluster had ended by the restore, by a clock that may differ.</summary>
+    public static ulong FormerEnd(EntityTables tables, LogTime now) =>
+        (AwaitsTime(tables) ? now.UnixMilliseconds : tables.Catalog.RestoredAt) + ClockSkew.MaxMs;
+
     public static ulong Of(EntityTables tables, OwedItem item, LogTime now)
     {
         ulong restored = item.Number <= tables.Catalog.RestoredClock ? Math.Max(1, Since(tables, item.Since, now)) : 0;
@@ -116,10 +120,6 @@ internal static class HeadStart
 
     private static ulong MarksOf(ulong headStart) => LengthOf(headStart) is > 0 and var length ? headStart - length : 0;
 
-    /// <summary>The former cluster had ended by the restore, by a clock that may differ.</summary>
-    private static ulong Since(EntityTables tables, ulong time, LogTime now)
-    {
-        ulong restoredAt = AwaitsTime(tables) ? now.UnixMilliseconds : tables.Catalog.RestoredAt;
-        return new LogTime(restoredAt + ClockSkew.MaxMs).MillisecondsSince(new LogTime(time));
-    }
+    private static ulong Since(EntityTables tables, ulong time, LogTime now) =>
+        new LogTime(FormerEnd(tables, now)).MillisecondsSince(new LogTime(time));
 }

@@ -15,9 +15,15 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class HeldCalls
 {
-    // It is replicated state, so it cannot change.
+    // These are replicated state, so they cannot change.
     private const string ReasonOfSkip = "Held: its timer has skipped periods that may have run under other keys before a restore or put-back. "
+        + "Drop it or requeue it with --force. More follow until 'entities confirm'.";
+
+    private const string ReasonOfSubject = "Held: its timer has skipped periods that may have run under other keys before a restore or put-back. "
         + "Correct the state, then drop it or requeue it with --force.";
+
+    private const string ReasonOfOrder = "Held: it repeats one of several requests without IHasSubject, or follows from a request or timer in "
+        + "doubt. It may have run under another key. Drop it, or requeue it with --force.";
 
     public static bool IsLetter(DeadRow dead) => dead is { IsInDoubt: true, Item.HeldAs.IsEmpty: false };
 
@@ -53,8 +59,7 @@ internal static class HeldCalls
             IsUnordered = call.IsUnordered,
             HeadStartMs = context.MachineVersion >= EntityRequests.PutBackMarksVersion ? call.HeadStartMs & HeadStart.PutBackMark : 0,
         };
-        bool followsSkip = HeadStart.DoubtOf(call.HeadStartMs) == KeyDoubt.Order && SkippedPeriods.Cover(tables, entity, call.Id, context.Time);
-        string reason = followsSkip ? ReasonOfSkip : ReasonOf(call, context.MachineVersion);
+        string reason = FindReasonOfSkip(tables, context, entity, call) ?? ReasonOf(call, context.MachineVersion);
         var hold = new Settlement { Reason = DeadLetters.Describe(call, reason), IsInDoubt = true };
         DeadLetters.Add(tables, entity, letter, hold, context.Time);
     }
@@ -82,7 +87,7 @@ internal static class HeldCalls
         byte[] laneKey = OwedKeys.Lane(entity, letter);
         byte[] itemKey = OwedKeys.Item(laneKey, letter.Position);
         tables.Lanes.FreedAt = context.Time;
-        SkippedPeriods.End(tables, entity);
+        HeldSubjects.End(tables, entity);
         if (action == DeadLetterAction.Drop && letter.Queue == OwedQueues.Messages)
         {
             DropMessage(tables, context, laneKey, itemKey);
@@ -127,6 +132,17 @@ internal static class HeldCalls
 
         // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
         return isInDoubt && (machineVersion >= EntityRequests.LongCallsVersion || !item.HeldAs.IsEmpty);
+    }
+
+    private static string? FindReasonOfSkip(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
+    {
+        KeyDoubt doubt = HeadStart.DoubtOf(item.HeadStartMs);
+        if (doubt.HasFlag(KeyDoubt.Order) && item.Repeats is null && SkippedPeriods.Cover(tables, entity, item.Id))
+        {
+            return ReasonOfSkip;
+        }
+
+        return doubt == KeyDoubt.Order && HeldSubjects.Cover(tables, entity, item.Id, context.Time) ? ReasonOfSubject : null;
     }
 
     private static bool LeavesPutBack(EntityTables tables, int machineVersion, ReadOnlySpan<byte> entity, OwedItem message) =>
@@ -185,6 +201,13 @@ internal static class HeldCalls
     // The texts are replicated state, so they cannot change.
     private static string ReasonOf(OwedItem item, int machineVersion)
     {
+        bool mayBeInherited = machineVersion >= EntityRequests.ShiftedPlacesVersion
+            && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
+        if (mayBeInherited && machineVersion >= EntityRequests.SkippedPeriodsVersion)
+        {
+            return ReasonOfOrder;
+        }
+
         string origin = HeadStart.DoubtOf(item.HeadStartMs) switch
         {
             _ when item.Repeats is { } undone => $"a request of {Describe(undone)} that a put-back has undone",
@@ -193,8 +216,6 @@ internal static class HeldCalls
             _ => "work from before the upgrade from 0.5.0",
         };
         string risk = item.Queue == OwedQueues.Messages ? "been handled before the put-back" : "had another idempotency key";
-        bool mayBeInherited = machineVersion >= EntityRequests.ShiftedPlacesVersion
-            && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
         string doubt = mayBeInherited ? $"or follows from a request in doubt. It may be new, or may have {risk}" : $"and may have {risk}";
         return $"Held: it repeats {origin}, {doubt}. Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
     }

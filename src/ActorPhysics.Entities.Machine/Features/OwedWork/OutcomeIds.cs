@@ -21,6 +21,9 @@ internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong 
 
     public bool IsOfClient => cause is null;
 
+    /// <summary>If the cause is a timer's firing: the <see cref="SkippedPeriods"/> that it leaves to a timer of the same name.</summary>
+    public TimeRange? Skipped { get; init; }
+
     /// <summary>Null unless the outcome is the work of a step.</summary>
     public StepRequestLog? StepRequests { get; init; }
 

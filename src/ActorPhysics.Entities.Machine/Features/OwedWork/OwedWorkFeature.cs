@@ -59,7 +59,8 @@ internal sealed class OwedWorkFeature : Feature
             return;
         }
 
-        SkippedPeriods.MarkSubjects(write, outcome, ids);
+        SkippedPeriods.NoteWork(write, outcome, ids);
+        HeldSubjects.MarkSubjects(write, outcome, ids);
         for (int i = 0; i < outcome.Sends.Count; i++)
         {
             Sends.Add(write.Tables, write.Context, write.Key, write.Row, outcome.Sends[i], ids);

@@ -1,5 +1,4 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -30,7 +29,7 @@ internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacy
         };
         return catalog.RestoredClock == 0 ? history : history with
         {
-            RestoredAt = (HeadStart.AwaitsTime(tables) ? now.UnixMilliseconds : catalog.RestoredAt) + ClockSkew.MaxMs,
+            RestoredAt = HeadStart.FormerEnd(tables, now),
             IsOfLegacyBackup = machineVersion < EntityRequests.KeptStateVersion || catalog.KeysUpgrade?.RestoredClock == catalog.RestoredClock,
         };
     }

@@ -10,6 +10,9 @@ internal static class Sends
 {
     public static string QueueOf(Send send) => send.HasEntity ? OwedQueues.Messages : send.Destination;
 
+    /// <summary>With the questions that an <c>AskAll</c> contains.</summary>
+    public static IEnumerable<Send> In(Outcome outcome) => outcome.Sends.SelectMany(static send => send.Questions.Append(send));
+
     /// <summary>What tells a send from the others of its cause. Those with one label differ only by their order.</summary>
     public static string LabelOf(Send send)
     {

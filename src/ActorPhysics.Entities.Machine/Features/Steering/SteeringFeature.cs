@@ -3,7 +3,7 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Machine;
 
-/// <summary>Lets an operator pause, resume or retry what one entity owes. See docs/design/processes.md.</summary>
+/// <summary>Lets an operator pause, resume or retry what one entity owes, and confirm its state. See docs/design/processes.md.</summary>
 internal sealed class SteeringFeature : Feature
 {
     // It decides replicated state, so it cannot change. Further lanes are attempted when their own pauses end.
@@ -31,6 +31,9 @@ internal sealed class SteeringFeature : Feature
                 break;
             case Steering.Retry:
                 RetryNow(write.Tables, write.Entity);
+                break;
+            case Steering.Confirm:
+                SkippedPeriods.Confirm(write);
                 break;
         }
     }

@@ -24,7 +24,7 @@ internal static class ExportedTimers
             TimerRow timer = TimerRow.Parser.ParseFrom(row.Value);
             if (timer.Token > lastVoid)
             {
-                yield return ToExported(entity.Span, timer, headStarts?.Of(tables, timer) ?? 0);
+                yield return ToExported(tables, entity.Span, timer, headStarts?.Of(tables, timer) ?? 0);
             }
         }
     }
@@ -60,7 +60,7 @@ internal static class ExportedTimers
         }
     }
 
-    private static TimerRow ToExported(ReadOnlySpan<byte> entity, TimerRow timer, ulong headStart) => new()
+    private static TimerRow ToExported(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, ulong headStart) => new()
     {
         Name = timer.Name,
         Message = timer.Message,
@@ -72,5 +72,6 @@ internal static class ExportedTimers
         Token = EffectIds.OwnerOf(entity),
         HeadStartMs = headStart,
         FirstRun = timer.FirstRun,
+        Skipped = SkippedPeriods.Before(tables, entity, timer),
     };
 }

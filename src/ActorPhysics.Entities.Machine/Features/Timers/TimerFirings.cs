@@ -61,7 +61,7 @@ internal static class TimerFirings
         }
         else if (firing.Ending == Ending.Reschedule && end.Kind == SettlementKind.Done)
         {
-            TimerRows.Complete(tables, entity, timer.Name, context.Time, end.NextDue);
+            TimerRows.Complete(tables, context, entity, timer.Name, end.NextDue);
         }
         else if (end.Kind == SettlementKind.Dead)
         {
@@ -84,6 +84,7 @@ internal static class TimerFirings
             {
                 firing.HeadStartMs = HeadStart.Of(tables, timer, context.Time);
                 firing.FirstRun = timer.FirstRun;
+                SkippedPeriods.MarkGivenUp(tables, context, entity, timer, firing);
             }
         }
 
@@ -92,7 +93,7 @@ internal static class TimerFirings
         DeadLetters.Add(tables, entity, firing, end, context.Time);
         if (repeats)
         {
-            TimerRows.Complete(tables, entity, timer.Name, context.Time, end.NextDue);
+            TimerRows.Complete(tables, context, entity, timer.Name, end.NextDue);
         }
     }
 }

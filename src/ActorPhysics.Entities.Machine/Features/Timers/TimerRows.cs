@@ -22,14 +22,19 @@ internal static class TimerRows
 
     public static bool IsDead(EntityTables tables, ReadOnlySpan<byte> entity, string name) => Find(tables, entity, name) is { IsDead: true };
 
-    /// <summary>Sets a timer in place of any other of its name, or cancels that if it has no message.</summary>
+    /// <summary>Sets a timer in place of any other of its name, whose skipped periods it takes over. One without a message cancels that.</summary>
     /// <param name="isFired">The caller queues the firing at once.</param>
     public static void Replace(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now, bool isFired = false)
     {
-        Remove(tables, entity, timer.Name);
+        TimerRow? former = Remove(tables, entity, timer.Name);
         if (timer.Message is null)
         {
             return;
+        }
+
+        if (former is not null && SkippedPeriods.Before(tables, entity, former) is { } skipped && !TimerCancellations.IsVoid(tables, entity, former))
+        {
+            timer.Skipped = SkippedPeriods.Join(timer.Skipped, skipped);
         }
 
         timer.Token = tables.Tick(now);
@@ -54,13 +59,19 @@ internal static class TimerRows
 
     /// <summary>Ends a firing. A periodic timer skips the periods that have passed.</summary>
     /// <param name="nextDue">Of a calendar timer; 0 if it has none.</param>
-    public static void Complete(EntityTables tables, ReadOnlySpan<byte> entity, string name, LogTime now, ulong nextDue)
+    /// <param name="outcome">Null if no handler has ended the firing.</param>
+    public static void Complete(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name, ulong nextDue, Outcome? outcome = null)
     {
         if (Remove(tables, entity, name) is not { } timer || (timer.PeriodMs == 0 && nextDue == 0))
         {
             return;
         }
 
+        timer.Skipped = SkippedPeriods.After(tables, context, entity, timer, outcome);
+        timer.IsOfClient = false;
+
+        LogTime now = context.Time;
         ulong due = nextDue != 0 ? nextDue : timer.Due + (((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs);
         ulong laterMs = new LogTime(due).MillisecondsSince(new LogTime(timer.Due));
         timer.HeadStartMs -= Math.Min(timer.HeadStartMs, laterMs);

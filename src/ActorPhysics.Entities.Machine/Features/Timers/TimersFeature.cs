@@ -60,6 +60,7 @@ internal sealed class TimersFeature : Feature
             ArrivingTimers.Drop(write, timer.Name);
         }
 
+        SkippedPeriods.NotePutBack(write, back);
         ExportedTimers.PutBack(write.Tables, write.Context, write.Entity, back.Timers);
     }
 
@@ -71,6 +72,13 @@ internal sealed class TimersFeature : Feature
             if (ids is not null && timer.Message is not null)
             {
                 ClockRepair.UseLogTime(timer, write.Context.Time);
+                if (write.Context.MachineVersion >= EntityRequests.SkippedPeriodsVersion)
+                {
+                    bool setsItself = outcome.Origin is { TimerToken: not 0 } firing && firing.Timer == timer.Name;
+                    timer.Skipped = setsItself ? ids.Skipped : SkippedPeriods.OfSetting(write, timer, ids);
+                    timer.IsOfClient = ids.IsOfClient;
+                }
+
                 timer.Cause = timer.KeepsCause && TimerRows.Find(write.Tables, write.Entity, timer.Name) is { } former
                     ? EffectIds.CauseOf(write.Entity, former)
                     : ids.Next(EffectIds.LabelOfTimer(timer.Name), timer.Cause);

@@ -6,8 +6,8 @@ using Xunit.Abstractions;
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
 /// <summary>
-/// A service with timers, messages, processes, children, logged and limited calls, jobs, a schedule and erasures is restored, put back, resharded
-/// and deployed at random moments.
+/// A service with chained and repeating timers, messages, processes, children, logged and limited calls, jobs, a schedule and erasures is restored,
+/// put back, resharded and deployed at random moments.
 /// The provider never sees one charge under two keys or two charges under one, no money is lost, and no erased text returns unreported.
 /// A subscription gets each answer once, and only after its request.
 /// </summary>
@@ -20,7 +20,6 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 /// <item>A backup file knows no later erasure, and an archive none of another cluster, so the clients repeat those after a restore.
 /// A cluster is given up only once its archive has all erasures.</item>
 /// <item>The books are judged after the operator has settled by the manual what the dead letters name, and nothing else.</item>
-/// <item>A periodic timer skips the periods of an outage, so a count of its firings names no piece of work. The service chains its timers.</item>
 /// </list>
 /// To add a kind of work, register its entity in <see cref="Builds"/>, order it in <see cref="Clients"/>, say in <see cref="Inspector"/> when it is
 /// busy, and list it in <see cref="PutBack"/>. A handler that turns another entity's message into further work must change its state.

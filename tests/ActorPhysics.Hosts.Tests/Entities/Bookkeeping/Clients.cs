@@ -39,7 +39,7 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
     [
         SignUpAsync, SignUpAsync, SignUpAsync, PayInAsync, PayInAsync, GiveCoinAsync, GiveCoinAsync, ForgetAsync, ForgetAsync,
         SubscribeAsync, SubscribeAsync, IssueAsync, IssueAsync, IssueAsync, IssueAsync, StartRunAsync, StartRunAtNextTickAsync,
-        ReserveAsync, ReserveAsync,
+        ReserveAsync, ReserveAsync, InstallAsync, InstallAsync,
     ];
 
     public static string NameOf(string customer) => $"the secret name of {customer}.";
@@ -115,6 +115,9 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
     }
 
     private Task SubscribeAsync() => OrderChargesAsync("subscription", count => new Subscribe(count, NewDelay()));
+
+    private Task InstallAsync() =>
+        OrderChargesAsync("meter", count => new Install(count, random.OneIn(3) ? null : NewDelay() + TimeSpan.FromMilliseconds(10)));
 
     private Task IssueAsync() => OrderChargesAsync("invoice", count => new Issue(count, NewDelay(), random.OneIn(2) ? NewDelay() / 2 : null));
 

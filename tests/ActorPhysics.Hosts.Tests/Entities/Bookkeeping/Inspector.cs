@@ -46,7 +46,14 @@ internal sealed class Inspector(Site site)
            select $"subscription/{each.Key} lacks {each.Value.Unpaid.Count} answers, and has had {each.Value.StrayAnswers} too many",
     ];
 
-    public async Task<string[]> ReadBookedChargesAsync() => [.. (await ListAsync<LedgerState>("ledger")).SelectMany(each => each.Value.Charges)];
+    public async Task<string[]> ReadBookedChargesAsync() =>
+    [
+        .. (await ListAsync<LedgerState>("ledger")).SelectMany(each => each.Value.Charges),
+        .. (await ListAsync<MeterState>("meter")).SelectMany(each => each.Value.Paid),
+    ];
+
+    public async Task<(string Meter, string Charge)[]> ReadUnpaidReadingsAsync() =>
+        [.. (await ListAsync<MeterState>("meter")).SelectMany(each => each.Value.Unpaid.Select(charge => (each.Key, charge)))];
 
     public async Task<Coin[]> ReadCoinsAsync() =>
         [.. (await ListAsync<CustomerState>("customer")).SelectMany(each => each.Value.Coins.Select(coin => new Coin(coin, each.Key)))];
@@ -74,6 +81,7 @@ internal sealed class Inspector(Site site)
         .. await ReadRowsAsync<OfficeState>("office", office => office.PlannedRuns.Count > 0),
         .. await ReadRowsAsync<JobState>("run", run => run.Status == JobStatus.Running),
         .. await ReadRowsAsync<SubscriptionState>("subscription", subscription => subscription.RenewalsLeft > 0),
+        .. await ReadRowsAsync<MeterState>("meter", meter => meter.ReadingsLeft > 0),
         .. await ReadRowsAsync<ApproverState>("approver", approver => approver.IsWaiting),
         .. await ReadRowsAsync<InvoiceState>("invoice", invoice => !invoice.HasEnded),
         .. await ReadRowsAsync<BookingState>("booking", booking => !booking.HasEnded),

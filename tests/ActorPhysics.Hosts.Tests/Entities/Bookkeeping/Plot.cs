@@ -107,13 +107,15 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         return site.ChangeBuildAsync(node);
     }
 
-    /// <summary>Waits until the provider has a random share of the promised charges that it has never seen.</summary>
+    /// <summary>Waits until the provider has a random share of the promised charges that it has never seen. A meter's may be held.</summary>
     private Task UntilSomeAreChargedAsync()
     {
         int mayStay = (int)(Uncharged().Count() * random.NextDouble() / 2);
         return Eventually.HoldsAsync(() => Task.FromResult(Uncharged().Count() <= mayStay), () => $"Not charged: {string.Join(", ", Uncharged())}");
 
-        IEnumerable<string> Uncharged() => Promises.AllCharges.Except(provider.Attempts.Select(each => each.Charge), StringComparer.Ordinal);
+        IEnumerable<string> Uncharged() => Promises.AllCharges
+            .Where(charge => !charge.StartsWith("meter-", StringComparison.Ordinal))
+            .Except(provider.Attempts.Select(each => each.Charge), StringComparer.Ordinal);
     }
 
     private async Task AuditAsync()
@@ -121,7 +123,7 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         log("audit");
         await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(true));
         log(await _inspector.ReadReportsAsync());
-        await new Settlement(site, _clients, _inspector).RunAsync();
+        await new Settlement(site, provider, _clients, _inspector).RunAsync();
         await JudgeAsync();
         await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(false));
     }

@@ -17,6 +17,9 @@ internal sealed class Provider
     /// <summary>Its calls take a while, so that backups, splits and kills meet logged attempts that run.</summary>
     public const string Transfers = "transfers";
 
+    /// <summary>Its calls may be held for skipped periods, and must not keep the others from draining.</summary>
+    public const string Meters = "meters";
+
     private static readonly TimeSpan TransferTime = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<string, string> _chargeByKey = [];
@@ -29,6 +32,7 @@ internal sealed class Provider
     public void Serve(int cluster, EffectDeliverers effects) => effects
         .AddService<Announce>(Cards, (_, _, _) => Task.CompletedTask)
         .AddService<Charge, string>(Cards, (charge, key, _) => Task.FromResult(Take(cluster, charge, key)))
+        .AddService<Charge, string>(Meters, (charge, key, _) => Task.FromResult(Take(cluster, charge, key)))
         .AddService<Charge, string>(Transfers, async (charge, call) =>
         {
             string first = Take(cluster, charge, call.IdempotencyKey);

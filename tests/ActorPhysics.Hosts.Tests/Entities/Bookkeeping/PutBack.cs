@@ -8,7 +8,10 @@ internal sealed class PutBack(Site site, Backup backup, Random random, Action<st
 {
     /// <summary>Only a process gets its timers back from its state. Any other entity would stand still without them.</summary>
     private static readonly (string Type, bool NeedsTimers)[] Types =
-        [("invoice", false), ("booking", false), ("part", false), ("subscription", true), ("run", true), ("actorphysics.schedule", true)];
+    [
+        ("invoice", false), ("booking", false), ("part", false), ("subscription", true), ("meter", true), ("run", true),
+        ("actorphysics.schedule", true),
+    ];
 
     /// <summary>Puts back most of the entities that cause charges, so that they do their work again.</summary>
     public async Task RepeatWorkAsync()

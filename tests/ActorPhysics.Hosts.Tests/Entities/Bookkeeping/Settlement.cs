@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
 /// <summary>Settles what erasures and put-backs have left among the dead letters, as the manual tells an operator to.</summary>
-internal sealed class Settlement(Site site, Clients clients, Inspector inspector)
+internal sealed class Settlement(Site site, Provider provider, Clients clients, Inspector inspector)
 {
     private const string Erasures = "$erasures";
 
@@ -20,26 +20,37 @@ internal sealed class Settlement(Site site, Clients clients, Inspector inspector
             }
         }
 
-        await inspector.UntilAtRestAsync(ForceHeldBookingsAsync);
+        await inspector.UntilAtRestAsync(DecideHeldAsync);
         foreach (DeadLetter letter in (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures))
         {
             await site.Cluster.SucceedsAsync("outbox", "requeue", letter.Id);
         }
 
-        await inspector.UntilAtRestAsync(ForceHeldBookingsAsync);
+        await inspector.UntilAtRestAsync(DecideHeldAsync);
         foreach (string customer in unfinished)
         {
             await site.Entities.Get<Customer>(customer).AskAsync(new Forget(InOneCommit: true));
         }
 
         await site.OutboxAsync("drop", "--destination", Erasures);
-        await inspector.UntilAtRestAsync(ForceHeldBookingsAsync);
+        foreach ((string meter, string charge) in await inspector.ReadUnpaidReadingsAsync())
+        {
+            await site.Entities.Get<Meter>(meter).AskAsync(new Reconcile(charge, provider.Attempts.Any(each => each.Charge == charge)));
+        }
+
+        await inspector.UntilAtRestAsync(DecideHeldAsync);
         Assert.Empty(await ReadDeadLettersAsync());
     }
 
-    /// <summary>A booking sends them in a fixed order, so the ledger must recognize them. Any other hold fails the run.</summary>
-    private async Task ForceHeldBookingsAsync() =>
+    /// <summary>
+    /// A booking sends its messages in a fixed order, so the ledger must recognize them. The charges of a meter's skipped periods are compared with
+    /// the provider's records afterwards. Any other hold fails the run.
+    /// </summary>
+    private async Task DecideHeldAsync()
+    {
         await site.OutboxAsync("requeue", "--force", "--reason", $"{nameof(Book)}: Held: it repeats one of several requests");
+        await site.OutboxAsync("drop", "--destination", Provider.Meters, "--reason", "Held: its timer has skipped periods");
+    }
 
     /// <summary>Leaves out the notices of the schedule, whose times change with each build.</summary>
     private async Task<DeadLetter[]> ReadDeadLettersAsync() =>

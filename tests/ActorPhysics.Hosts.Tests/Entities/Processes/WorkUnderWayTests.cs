@@ -59,39 +59,6 @@ public sealed class WorkUnderWayTests
         Assert.DoesNotContain("wallet", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [BothHosts]
-    public async Task A_timer_that_skips_periods_is_reported_and_its_charge_waits_for_an_operator(Host host)
-    {
-        await using HostCluster cluster = await new HostCluster(host, nodes: 1, Settings)
-        {
-            Machines = (_, machines) => machines.AddEntity<Meter>("meter"),
-            Effects = (_, effects) => effects.AddService<Bill, string>("cards", (_, key, _) =>
-            {
-                _keys.Enqueue(key);
-                return Task.FromResult("receipt");
-            }),
-        }.StartAsync();
-        await cluster.UntilEntitiesAreCurrentAsync();
-        string backup = Path.Combine(cluster.Folder, "night.backup");
-        await cluster.SucceedsAsync("outbox", "pause", "--timers");
-        await cluster.EntitiesOf(1).Get<Meter>("a").AskAsync(new Begin());
-        await cluster.SucceedsAsync("backup", backup);
-        await cluster.SucceedsAsync("outbox", "resume", "--timers");
-        await HostCluster.UntilAsync(async () => _keys.Count == 1 && await PendingAsync(cluster) == 0);
-
-        string warning = (await cluster.RunAsync("entities", "export", "meter", "--backup", backup)).Errors;
-        await PutBackAsync(cluster, "meter", backup);
-        await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox", "--dead")).Contains("skipped periods"));
-
-        Assert.Contains("1 entities have a repeating timer", warning, StringComparison.Ordinal);
-        string lines = Path.Combine(cluster.Folder, "meter.jsonl");
-        Assert.Contains("a repeating timer", (await cluster.RunAsync("entities", "import", lines, "--force", "--dry-run")).Errors);
-        Assert.Single(_keys);
-        await cluster.SucceedsAsync("outbox", "requeue", "--all", "--force");
-        await cluster.EntitiesOf(1).States<WalletState>().WaitUntilAsync("a", meter => meter.Credits == 1).WaitAsync(CommandLine.Patience);
-    }
-
     private static async Task<long> PendingAsync(HostCluster cluster, string? only = null) =>
         JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["queues"]!.AsArray()
             .Where(queue => only is null || (string)queue!["name"]! == only)
@@ -111,8 +78,6 @@ public sealed class WorkUnderWayTests
     internal sealed record Break;
 
     internal sealed record Debit : IRequest<string>;
-
-    internal sealed record Bill(string Subject) : IRequest<string>, IHasSubject;
 
     internal sealed class OrderState : ProcessState
     {
@@ -139,19 +104,6 @@ public sealed class WorkUnderWayTests
         private Step Collect() => Call("cards", new Debit(), then: Paid);
 
         private Step Paid(Answer<Debit, string> _) => End();
-    }
-
-    internal sealed class Meter : Entity<WalletState>
-    {
-        public void Handle(Begin _) => SetTimer("bill", TimeSpan.Zero, new Due(), period: TimeSpan.FromMilliseconds(10));
-
-        public void Handle(Due _)
-        {
-            CancelTimer("bill");
-            Call("cards", new Bill($"{Now:O}"));
-        }
-
-        public void Handle(Answer<Bill, string> _) => State.Credits++;
     }
 
     internal sealed class Wallet : Entity<WalletState>

@@ -28,6 +28,7 @@ internal static class Builds
         .AddEntity<Customer>("customer")
         .AddEntity<Letter>("letter")
         .AddEntity<Subscription<TBuild>>("subscription")
+        .AddEntity<Meter>("meter")
         .AddEntity<Invoice<TBuild>>("invoice")
         .AddEntity<Approver<TBuild>>("approver")
         .AddEntity<Booking>("booking")

@@ -1,0 +1,82 @@
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>What the <see cref="SkippedPeriods"/> of a timer mean for its present firing. <c>default</c> is that of a timer without any.</summary>
+/// <param name="LengthMs">How much of the lost history the timer has yet to make up for; 0 unless the firing is in doubt.</param>
+/// <param name="MadeUpThrough">The skipped time for which this firing stands.</param>
+/// <param name="AddsSkipped">Whether the firing itself skips such times.</param>
+internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, bool AddsSkipped)
+{
+    public static TimerDoubt Read(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
+    {
+        TimeRange? before = SkippedPeriods.Before(tables, entity, timer);
+        TimeRange? added = SkippedPeriods.OfFiring(tables, entity, timer, now);
+        ulong? next = FindFirst(timer, before);
+        bool adds = FindFirst(timer, added) is not null;
+        return new TimerDoubt((next is null ? 0 : LengthOf(before)) + (adds ? LengthOf(added) : 0), next ?? before?.To ?? 0, adds);
+    }
+
+    /// <summary>Marks the work whose ids derive from the firing, unless the timer's message has <see cref="MaySkipPeriodsAttribute"/>.</summary>
+    /// <param name="handler">Null for an expiry.</param>
+    /// <exception cref="EntityException">The shard cannot keep skipped periods yet, so the timer must wait.</exception>
+    public void ApplyTo(Outcome outcome, string timer, Handler? handler, int machineVersion)
+    {
+        if (LengthMs == 0 || IsOfRuntime(timer) || handler?.Message.IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false) != false)
+        {
+            outcome.MadeUpThrough = MadeUpThrough == 0 ? 0 : EntityRequests.MaxTime;
+            return;
+        }
+
+        outcome.MadeUpThrough = MadeUpThrough;
+        outcome.AddsSkipped = AddsSkipped && machineVersion is 1 or >= EntityRequests.SkippedPeriodsVersion;
+        foreach (Send send in Sends.In(outcome).Where(IsOfFiring))
+        {
+            KeyDoubts.Mark(send, KeyDoubt.Order, LengthMs);
+            outcome.SkipsPeriods = true;
+        }
+
+        // A timer that sets itself again takes the periods over instead, so that an operator can end its doubt.
+        foreach (TimerRow other in outcome.Timers.Where(each => IsOfFiring(each) && each.Name != timer))
+        {
+            other.HeadStartMs = HeadStart.Combine(other.HeadStartMs, HeadStart.InDoubt(KeyDoubt.Order, LengthMs));
+            outcome.SkipsPeriods = true;
+        }
+
+        if (outcome.SkipsPeriods && machineVersion < EntityRequests.SkippedPeriodsVersion)
+        {
+            throw KeyDoubts.AwaitingUpgrade();
+        }
+    }
+
+    /// <summary>Null if the timer cannot have fired in the range. One that fires once counts as a link of a chain with equal delays.</summary>
+    private static ulong? FindFirst(TimerRow timer, TimeRange? range)
+    {
+        if (range is null)
+        {
+            return null;
+        }
+
+        if (timer.Schedule is { } schedule)
+        {
+            return Calendar.TryFindNext(schedule, range.From, out ulong next) && next != 0 && next <= range.To ? next : null;
+        }
+
+        ulong delayMs = new LogTime(timer.Due).MillisecondsSince(new LogTime(timer.Token >> StreamRequests.ClockCounterBits));
+        return Math.Min(range.To, range.From + Math.Max(1, timer.PeriodMs > 0 ? timer.PeriodMs : delayMs));
+    }
+
+    private static ulong LengthOf(TimeRange? range) => range is null ? 0 : range.To - range.From;
+
+    private static bool IsOfRuntime(string timer) =>
+        timer is HandlerContext.Expiry or StepRunner.DelayTimer or StepRunner.CheckTimer or StepSignal.Watch;
+
+    /// <summary>The work of a step or a job has a cause of its own, and so keeps its ids whichever firing leads to it.</summary>
+    private static bool IsOfFiring(Send send) => send is { HasCancel: false, Cause.IsEmpty: true } && !StepSignal.IsName(send.Message.Name);
+
+    private static bool IsOfFiring(TimerRow timer) => timer is { Message: not null, Cause.IsEmpty: true } && !IsOfRuntime(timer.Name);
+}
