@@ -194,16 +194,33 @@ public sealed class SkippedPeriodTests : LoanHarness
     }
 
     [Theory]
-    [InlineData(Return.Restore)]
-    [InlineData(Return.PutBack)]
-    public async Task A_confirmation_may_come_before_the_first_firing(Return way)
+    [InlineData(Return.Restore, false)]
+    [InlineData(Return.Restore, true)]
+    [InlineData(Return.PutBack, false)]
+    [InlineData(Return.PutBack, true)]
+    public async Task A_confirmation_may_come_before_the_first_firing(Return way, bool startsLater)
     {
-        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), way, hours: 3);
+        TestShard shard = await GoBackAsync(new Terms(Kind.Cron) { StartsLater = startsLater }, way, hours: 3);
 
+        shard.Wait(1);
         Confirm(shard);
-        await RunHoursAsync(shard, 1);
+        await RunHoursAsync(shard, 2);
 
-        Assert.Equal([false, false], HoldsOf(shard));
+        Assert.Equal([false], HoldsOf(shard).Distinct());
+    }
+
+    [Theory]
+    [InlineData(Kind.Periodic, Return.Restore)]
+    [InlineData(Kind.Cron, Return.Restore)]
+    [InlineData(Kind.Cron, Return.PutBack)]
+    public async Task A_timer_that_a_client_sets_again_before_it_fires_skips_all_its_periods(Kind kind, Return way)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind), way, hours: 3);
+
+        await HandleAsync(shard, new EntityCall { Key = ByteString.CopyFromUtf8(Loan), Message = Encode(new Terms(kind)) }, new Origin());
+        await RunHoursAsync(shard, 4);
+
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
     }
 
     [Fact]

@@ -39,19 +39,8 @@ internal static class SkippedPeriods
     /// <summary>Those that the present firing skips. Only the leader can tell whether a calendar has a time in the range.</summary>
     public static TimeRange? OfFiring(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
     {
-        ulong overdueMs = Math.Min(HeadStart.LengthOf(HeadStart.Of(tables, timer, now)), now.MillisecondsSince(new LogTime(timer.Due)));
-        if (overdueMs == 0 || timer is { PeriodMs: 0, Schedule: null })
-        {
-            return null;
-        }
-
-        // A confirmation that has come with the backup knows nothing of this restore.
-        if (PutBacksFeature.Find(tables, entity)?.ConfirmedAt > Math.Max(timer.Token, tables.Catalog.RestoredClock))
-        {
-            return null;
-        }
-
-        return Between(timer.Due, timer.Due + overdueMs - (timer.Schedule is null ? overdueMs % timer.PeriodMs : 0));
+        ulong lostMs = LostSinceDue(tables, entity, timer, now);
+        return lostMs == 0 ? null : Between(timer.Due, timer.Due + lostMs - (timer.Schedule is null ? lostMs % timer.PeriodMs : 0));
     }
 
     /// <summary>What the present firing leaves to the next one.</summary>
@@ -64,23 +53,16 @@ internal static class SkippedPeriods
         return adds ? Join(rest, OfFiring(tables, entity, timer, context.Time)) : rest;
     }
 
-    /// <summary>Those of a calendar timer that repeated work sets. Its first setting had fired since that work first ran.</summary>
-    public static TimeRange? OfSetting(in EntityWrite write, TimerRow timer, OutcomeIds ids)
+    /// <summary>Those of a timer that an outcome sets, beside the ones that the row of its name has.</summary>
+    public static TimeRange? OfSetting(in EntityWrite write, Outcome outcome, TimerRow timer, OutcomeIds ids)
     {
-        ulong lengthMs = HeadStart.LengthOf(ids.HeadStartMs);
-        if (timer is not { Schedule: not null, KeepsCause: false } || (lengthMs == 0 && ids.FirstRun is null))
+        if (outcome.Origin is { TimerToken: not 0 } firing && firing.Timer == timer.Name)
         {
-            return null;
+            return ids.Skipped;
         }
 
-        TimeRange? lost = ids.FirstRun;
-        if (lengthMs > 0 && !HeadStart.IsOfPutBack(ids.HeadStartMs))
-        {
-            ulong end = HeadStart.FormerEnd(write.Tables, write.Context.Time);
-            lost = Join(lost, Between(end - Math.Min(end, lengthMs), end));
-        }
-
-        return lost is null ? null : Between(lost.From, Math.Min(lost.To, write.Context.Time.UnixMilliseconds));
+        bool isRepeated = HeadStart.LengthOf(ids.HeadStartMs) > 0 || ids.FirstRun is not null;
+        return isRepeated ? OfRepeatedSetting(write, timer, ids) : OfReplaced(write, timer.Name);
     }
 
     /// <summary>Call before the line's timers are set. The timers that stay may be too many to be changed, so their tokens tell.</summary>
@@ -139,6 +121,51 @@ internal static class SkippedPeriods
 
     public static TimeRange? Join(TimeRange? one, TimeRange? other) =>
         one is null || other is null ? one ?? other : Between(Math.Min(one.From, other.From), Math.Max(one.To, other.To));
+
+    /// <summary>The first setting of a calendar timer has fired since its work first ran. Other timers repeat their firings.</summary>
+    private static TimeRange? OfRepeatedSetting(in EntityWrite write, TimerRow timer, OutcomeIds ids)
+    {
+        if (timer is not { Schedule: not null, KeepsCause: false })
+        {
+            return null;
+        }
+
+        EntityTables tables = write.Tables;
+        ulong confirmedAt = PutBacksFeature.Find(tables, write.Entity)?.ConfirmedAt ?? 0;
+        TimeRange? lost = ids.FirstRun?.To >= confirmedAt >> StreamRequests.ClockCounterBits ? ids.FirstRun : null;
+        if (!HeadStart.IsOfPutBack(ids.HeadStartMs) && confirmedAt < tables.Catalog.RestoredClock)
+        {
+            ulong end = HeadStart.FormerEnd(tables, write.Context.Time);
+            lost = Join(lost, Between(end - Math.Min(end, HeadStart.LengthOf(ids.HeadStartMs)), end));
+        }
+
+        return lost is null ? null : Between(lost.From, Math.Min(lost.To, write.Context.Time.UnixMilliseconds));
+    }
+
+    /// <summary>New work may set an overdue repeating timer again before that has fired, which skips its first period too.</summary>
+    private static TimeRange? OfReplaced(in EntityWrite write, string name)
+    {
+        if (write.Tables.Catalog is { RestoredClock: 0, HasPutBacks: false } || TimerRows.Find(write.Tables, write.Entity, name) is not { } former)
+        {
+            return null;
+        }
+
+        ulong lostMs = LostSinceDue(write.Tables, write.Entity, former, write.Context.Time);
+        return lostMs == 0 ? null : Between(Math.Max(1, former.Due) - 1, former.Due + lostMs);
+    }
+
+    /// <summary>For how long a repeating timer may have gone on after its due time; 0 for any other.</summary>
+    private static ulong LostSinceDue(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
+    {
+        ulong lostMs = Math.Min(HeadStart.LengthOf(HeadStart.Of(tables, timer, now)), now.MillisecondsSince(new LogTime(timer.Due)));
+        if (lostMs == 0 || timer is { PeriodMs: 0, Schedule: null })
+        {
+            return 0;
+        }
+
+        // A confirmation that has come with the backup knows nothing of this restore.
+        return PutBacksFeature.Find(tables, entity)?.ConfirmedAt > Math.Max(timer.Token, tables.Catalog.RestoredClock) ? 0 : lostMs;
+    }
 
     private static void NoteRoot(EntityTables tables, ReadOnlySpan<byte> entity, ByteString firing)
     {

@@ -74,8 +74,7 @@ internal sealed class TimersFeature : Feature
                 ClockRepair.UseLogTime(timer, write.Context.Time);
                 if (write.Context.MachineVersion >= EntityRequests.SkippedPeriodsVersion)
                 {
-                    bool setsItself = outcome.Origin is { TimerToken: not 0 } firing && firing.Timer == timer.Name;
-                    timer.Skipped = setsItself ? ids.Skipped : SkippedPeriods.OfSetting(write, timer, ids);
+                    timer.Skipped = SkippedPeriods.OfSetting(write, outcome, timer, ids);
                     timer.IsOfClient = ids.IsOfClient;
                 }
 
