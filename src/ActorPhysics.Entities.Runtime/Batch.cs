@@ -247,6 +247,10 @@ internal sealed class Batch(
                 KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
                 Marks.MarkSkippedPeriods(outcome, call.Call.Message, source, known);
                 runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
+                if (source.MayRepeat && services.Flow.HasReadTime)
+                {
+                    runtime.Types.SubjectWarnings.CheckClock(outcome, known, call.Call.Message.Name, services.Flows.Logger);
+                }
             }
 
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);

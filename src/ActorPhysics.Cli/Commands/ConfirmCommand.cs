@@ -35,7 +35,13 @@ internal static class ConfirmCommand
             ByteString? key = parsed.GetValue(id) is { } one ? EntityLine.KeyOf(name, one) : null;
             ByteString start = key ?? EntityLine.PrefixOf(name, parsed.GetValue(prefix));
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
-            long count = await ConfirmAsync(new EntityCaller(client), start, isWholeKey: key is not null, cancellation);
+            var caller = new EntityCaller(client);
+            if (!EntitiesCommand.IsKnown(name, await EntitiesCommand.CountAsync(caller, cancellation)))
+            {
+                return ExitCodes.Failed;
+            }
+
+            long count = await ConfirmAsync(caller, start, isWholeKey: key is not null, cancellation);
             if (count == 0)
             {
                 string missing = key is null ? $"no entity begins with '{start.ToStringUtf8()}'" : $"there is no {name} '{parsed.GetValue(id)}'";
@@ -43,7 +49,7 @@ internal static class ConfirmCommand
                 return ExitCodes.Failed;
             }
 
-            Console.WriteLine($"{count} entities confirmed; the calls that are held already still wait: see 'actorphysics outbox --dead'");
+            Console.WriteLine($"{count} entities confirmed; any calls that are held already still wait: see 'actorphysics outbox --dead'");
             return ExitCodes.Done;
         });
         return command;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text;
 using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
@@ -19,7 +20,7 @@ internal static class OutboxCommand
         access.RequestTimeout.Recursive = true;
         var group = new Option<ulong?>("--group", "-g") { Description = "Only this group. Default: all groups.", Recursive = true };
         var dead = new Option<bool>("--dead") { Description = "Show dead effects, whose delivery was given up, instead of pending ones." };
-        var most = new Option<int>("--most") { Description = "The maximum number of effects to show per group.", DefaultValueFactory = _ => 100 };
+        var most = new Option<int>("--most") { Description = "How many effects to show per group, up to 1,000.", DefaultValueFactory = _ => 100 };
         var json = new Option<bool>("--json") { Description = "Print JSON.", Recursive = true };
         var command = new Command("outbox", "Show the queues of effects, calls and timers. Example: actorphysics outbox --dead")
         {
@@ -89,7 +90,7 @@ internal static class OutboxCommand
             string from = dead.Effect.Owner is { } owner ? $" from {owner}" : "";
             Console.WriteLine(TerminalText.Escape(
                 $"{dead.Effect.Id}  to {OwedQueues.Of(dead.Effect)}{from}, given up {Show(dead.GivenUpAt)} "
-                + $"after {dead.Attempts} attempts: {dead.Reason}"));
+                + $"after {dead.Attempts} attempts: {dead.Reason}{(RequestOf(dead) is { } request ? $" Request: {request}" : "")}"));
         }
 
         foreach (ListedAttempt call in isDead ? [] : page.Running)
@@ -131,7 +132,11 @@ internal static class OutboxCommand
         ["givenUp"] = Show(dead.GivenUpAt),
         ["attempts"] = dead.Attempts,
         ["reason"] = dead.Reason,
+        ["request"] = RequestOf(dead),
     };
+
+    /// <summary>Null unless the letter stands for a held call or message.</summary>
+    private static string? RequestOf(DeadEffect dead) => dead.Effect.Payload.IsEmpty ? null : Encoding.UTF8.GetString(dead.Effect.Payload.Span);
 
     private static JsonObject ToJson(OwedEffect owed) => new()
     {

@@ -224,7 +224,6 @@ internal sealed class EntityImport(EntityRepairer repairer)
         try
         {
             var line = EntityLine.Read(text);
-            _skipping.Count(line.Contents);
             if (line.LacksAwaited)
             {
                 PastStates.WarnOfAwaited(line.Key);
@@ -244,17 +243,20 @@ internal sealed class EntityImport(EntityRepairer repairer)
         try
         {
             RepairPlan? plan = repairer.IsDryRun ? await repairer.PlanAsync(line, cancellation) : null;
+            bool isChanged = repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation);
+            _skipping.Count(isChanged ? line.Contents : null);
             if (plan is { Claims.Count: > 0 } or { Freed.Count: > 0 })
             {
                 _plans.Enqueue(new PlannedLine(number, line.Key, plan));
             }
             else
             {
-                Count(line.Key, repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation));
+                Count(line.Key, isChanged);
             }
         }
         catch (RefusedException refusal) when (refusal.IsValueTaken && TryReserveRetry(line))
         {
+            _skipping.Count(line.Contents);
             _blocked[number] = (line, refusal.Message);
         }
         catch (Exception fault) when (fault is RefusedException or EntityException)

@@ -11,7 +11,10 @@ internal sealed class SkippingTimers
     public void Count(PutBack? contents)
     {
         ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        _entities += contents?.Timers.Any(timer => Calendar.IsDueAgainBy(timer, now)) == true ? 1 : 0;
+        if (contents?.Timers.Any(timer => Calendar.IsDueAgainBy(timer, now)) == true)
+        {
+            Interlocked.Increment(ref _entities);
+        }
     }
 
     public void Warn()
@@ -20,7 +23,7 @@ internal sealed class SkippingTimers
         {
             Console.Error.WriteLine(
                 $"{_entities} entities have a repeating timer that has been due several times since the backup, and fires only once for them. "
-                + "After a put-back, its calls and messages are held unless its message has [MaySkipPeriods].");
+                + "If an entity is put back, that timer's calls and messages are held unless its message has [MaySkipPeriods].");
         }
     }
 }

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using ActorPhysics.Entities.Jobs;
+using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
@@ -11,6 +13,7 @@ internal sealed partial class SubjectWarnings
     private readonly ConcurrentDictionary<(string Type, string Request), bool> _logged = [];
     private readonly ConcurrentDictionary<(string Type, string Request), bool> _loggedLoops = [];
     private readonly ConcurrentDictionary<string, bool> _loggedSkips = [];
+    private readonly ConcurrentDictionary<(string Type, string Message), bool> _loggedClocks = [];
 
     /// <param name="outcome">Of a timer or a message, which a restore may repeat.</param>
     public void Check(Outcome outcome, EntityType type, ILogger? logger)
@@ -32,6 +35,19 @@ internal sealed partial class SubjectWarnings
             {
                 KeysFollowOrder(logger, type.Name, call.Destination, call.Message.Name);
             }
+        }
+    }
+
+    /// <summary>Call for repeated work whose handler has read the time. Nothing tells whether that is a time stamp, or names the work.</summary>
+    public void CheckClock(Outcome outcome, EntityType type, string message, ILogger? logger)
+    {
+        // The messages of jobs and schedules name their own causes.
+        bool hasRequests = outcome.Sends.Any(static send =>
+            send.HasDestination || (send is { HasEntity: true, Cause.IsEmpty: true, Firing: null } && !JobMessages.IsContinuation(send.Message)));
+        if (hasRequests && !outcome.SkipsPeriods && type.Name != ScheduleEntity.TypeName && logger is not null
+            && _loggedClocks.TryAdd((type.Name, message), true))
+        {
+            KeysIgnoreClock(logger, type.Name, message);
         }
     }
 
@@ -71,4 +87,10 @@ internal sealed partial class SubjectWarnings
             + "held as dead letters. Check these entities' states, and run 'actorphysics entities confirm'. If that work may be done twice "
             + "without harm, put [MaySkipPeriods] on the timer's message")]
     private static partial void KeysFollowPeriods(ILogger logger, string type);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "'{Type}' reads Now while it handles {Message} again after a restore or put-back. If the time decides what its requests are "
+            + "about, they have the wrong idempotency keys: compare them with the providers' records, and put the period into the message")]
+    private static partial void KeysIgnoreClock(ILogger logger, string type, string message);
 }

@@ -15,7 +15,7 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
     public static TimerDoubt Read(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
     {
         TimeRange? before = SkippedPeriods.Before(tables, entity, timer);
-        TimeRange? added = SkippedPeriods.OfFiring(tables, entity, timer, now);
+        TimeRange? added = SkippedPeriods.OfFiring(tables, timer, now);
         ulong? next = FindFirst(timer, before);
         bool adds = FindFirst(timer, added) is not null;
         return new TimerDoubt((next is null ? 0 : LengthOf(before)) + (adds ? LengthOf(added) : 0), next ?? before?.To ?? 0, adds);

@@ -198,7 +198,7 @@ public sealed class SkippedPeriodTests : LoanHarness
     [InlineData(Return.Restore, true)]
     [InlineData(Return.PutBack, false)]
     [InlineData(Return.PutBack, true)]
-    public async Task A_confirmation_may_come_before_the_first_firing(Return way, bool startsLater)
+    public async Task A_confirmation_does_not_cover_a_timer_that_has_yet_to_skip(Return way, bool startsLater)
     {
         TestShard shard = await GoBackAsync(new Terms(Kind.Cron) { StartsLater = startsLater }, way, hours: 3);
 
@@ -206,7 +206,7 @@ public sealed class SkippedPeriodTests : LoanHarness
         Confirm(shard);
         await RunHoursAsync(shard, 2);
 
-        Assert.Equal([false], HoldsOf(shard).Distinct());
+        Assert.Equal([true], HoldsOf(shard).Distinct());
     }
 
     [Theory]
@@ -224,15 +224,17 @@ public sealed class SkippedPeriodTests : LoanHarness
     }
 
     [Fact]
-    public async Task A_confirmation_in_the_backup_does_not_count_for_its_restore()
+    public async Task A_letter_shows_its_request_until_the_entity_is_erased()
     {
-        TestShard shard = await OpenAsync(new Terms(Kind.Periodic));
-        Confirm(shard);
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
+        await RunAsync(shard, 1);
+        Assert.Equal("""{"number":1}"""u8.ToArray(), RequestOfLetter());
 
-        shard = shard.Restore(incarnation: 8);
-        await RunAsync(shard, 3 * HourMs);
+        shard.Commit(Loan, new Outcome { Deleted = true, Erases = true });
 
-        Assert.Equal([true], HoldsOf(shard));
+        Assert.Empty(RequestOfLetter());
+
+        byte[] RequestOfLetter() => Assert.Single(OwedListing.ReadDead(shard.Machine.Tables)).Effect.Payload.ToArray();
     }
 
     [Theory]

@@ -64,11 +64,16 @@ internal static class HeldCalls
         DeadLetters.Add(tables, entity, letter, hold, context.Time);
     }
 
-    /// <summary>The sentences by which an operator tells the letters of one handler apart. They are not stored.</summary>
-    public static string Identify(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem letter)
+    /// <summary>The call or message for which the letter stands.</summary>
+    public static OwedItem? FindHeld(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem letter)
     {
         byte[] lane = OwedKeys.Lane(entity, letter);
-        OwedItem? held = tables.Find(OwedKeys.Item(lane, letter.Position), OwedItem.Parser) ?? tables.Lanes.Find(lane)?.Head;
+        return tables.Find(OwedKeys.Item(lane, letter.Position), OwedItem.Parser) ?? tables.Lanes.Find(lane)?.Head;
+    }
+
+    /// <summary>The sentences by which an operator tells the letters of one handler apart. They are not stored.</summary>
+    public static string Identify(OwedItem letter, OwedItem? held)
+    {
         string place = letter.IsUnordered ? "" : $" It is number {letter.Position + 1} in its sender's order.";
         return held is null || letter.Queue == OwedQueues.Messages ? place : $"{place} It would have the key {EffectIds.Decode(held.Id)}.";
     }

@@ -12,6 +12,7 @@ namespace ActorPhysics.Entities.Machine;
 internal static class OwedListing
 {
     private const int MaxDueTimersCounted = 1000;
+    private const int MaxShownRequestBytes = 512;
 
     private static readonly LaneState[] ListedStates =
         [LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Admitted, LaneState.Ready, LaneState.Parked];
@@ -88,14 +89,12 @@ internal static class OwedListing
         }
     }
 
+    /// <summary>The letter of a held item has the beginning of its request as the payload, unless its entity is erased.</summary>
     public static IEnumerable<DeadEffect> ReadDead(EntityTables tables)
     {
         for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
         {
-            DeadRow dead = DeadRow.Parser.ParseFrom(row.Value);
-            dead.Reason += HeldCalls.IsLetter(dead) ? HeldCalls.Identify(tables, EntityKeys.EntityOf(row.Key), dead.Item) : "";
-            dead.Reason += RequeueDoubts.Describe(tables, EntityKeys.EntityOf(row.Key), dead);
-            yield return DeadLetters.ToEffect(row.Key, dead);
+            yield return Describe(tables, row.Key, DeadRow.Parser.ParseFrom(row.Value));
         }
     }
 
@@ -114,6 +113,22 @@ internal static class OwedListing
         {
             yield return DeadRow.Parser.ParseFrom(row.Value).Item;
         }
+    }
+
+    private static DeadEffect Describe(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead)
+    {
+        ReadOnlySpan<byte> entity = EntityKeys.EntityOf(key);
+        OwedItem? held = HeldCalls.IsLetter(dead) ? HeldCalls.FindHeld(tables, entity, dead.Item) : null;
+        dead.Reason += HeldCalls.IsLetter(dead) ? HeldCalls.Identify(dead.Item, held) : "";
+        dead.Reason += RequeueDoubts.Describe(tables, entity, dead);
+        DeadEffect letter = DeadLetters.ToEffect(key, dead);
+        if (held is null || ErasedWork.MarkOf(tables, entity, held) != 0)
+        {
+            return letter;
+        }
+
+        ReadOnlyMemory<byte> request = held.Call.Message.Json.Memory;
+        return letter with { Effect = letter.Effect with { Payload = request[..Math.Min(request.Length, MaxShownRequestBytes)] } };
     }
 
     private static QueueStatus StatusOf(QueueRow row) =>

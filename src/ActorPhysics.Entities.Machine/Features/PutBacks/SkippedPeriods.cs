@@ -36,10 +36,13 @@ internal static class SkippedPeriods
         return skipped;
     }
 
-    /// <summary>Those that the present firing skips. Only the leader can tell whether a calendar has a time in the range.</summary>
-    public static TimeRange? OfFiring(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
+    /// <summary>
+    /// Those that the present firing skips. No confirmation covers them, because the firing has the ids of a period that a corrected state has had.
+    /// Only the leader can tell whether a calendar has a time in the range.
+    /// </summary>
+    public static TimeRange? OfFiring(EntityTables tables, TimerRow timer, LogTime now)
     {
-        ulong lostMs = LostSinceDue(tables, entity, timer, now);
+        ulong lostMs = LostSinceDue(tables, timer, now);
         return lostMs == 0 ? null : Between(timer.Due, timer.Due + lostMs - (timer.Schedule is null ? lostMs % timer.PeriodMs : 0));
     }
 
@@ -50,7 +53,7 @@ internal static class SkippedPeriods
         TimeRange? before = Before(tables, entity, timer);
         TimeRange? rest = before is null ? null : Between(Math.Max(before.From, outcome?.MadeUpThrough ?? 0), before.To);
         bool adds = outcome?.AddsSkipped ?? context.MachineVersion >= EntityRequests.SkippedPeriodsVersion;
-        return adds ? Join(rest, OfFiring(tables, entity, timer, context.Time)) : rest;
+        return adds ? Join(rest, OfFiring(tables, timer, context.Time)) : rest;
     }
 
     /// <summary>Those of a timer that an outcome sets, beside the ones that the row of its name has.</summary>
@@ -109,7 +112,7 @@ internal static class SkippedPeriods
     public static bool Cover(EntityTables tables, ReadOnlySpan<byte> entity, ByteString id) =>
         PutBacksFeature.Find(tables, entity) is { HasDoubtedRoot: true, DoubtedRoot: var root } && (root == "" || root == EffectIds.RootOf(id));
 
-    /// <summary>An operator says that the state is right, so the further firings of the entity's timers are new work.</summary>
+    /// <summary>An operator says that the state is right, so the periods that the entity's timers have skipped so far no longer count.</summary>
     public static void Confirm(in EntityWrite write)
     {
         PutBackRow row = PutBacksFeature.Find(write.Tables, write.Entity) ?? new PutBackRow();
@@ -130,12 +133,10 @@ internal static class SkippedPeriods
             return null;
         }
 
-        EntityTables tables = write.Tables;
-        ulong confirmedAt = PutBacksFeature.Find(tables, write.Entity)?.ConfirmedAt ?? 0;
-        TimeRange? lost = ids.FirstRun?.To >= confirmedAt >> StreamRequests.ClockCounterBits ? ids.FirstRun : null;
-        if (!HeadStart.IsOfPutBack(ids.HeadStartMs) && confirmedAt < tables.Catalog.RestoredClock)
+        TimeRange? lost = ids.FirstRun;
+        if (!HeadStart.IsOfPutBack(ids.HeadStartMs) && write.Tables.Catalog.RestoredClock != 0)
         {
-            ulong end = HeadStart.FormerEnd(tables, write.Context.Time);
+            ulong end = HeadStart.FormerEnd(write.Tables, write.Context.Time);
             lost = Join(lost, Between(end - Math.Min(end, HeadStart.LengthOf(ids.HeadStartMs)), end));
         }
 
@@ -150,22 +151,14 @@ internal static class SkippedPeriods
             return null;
         }
 
-        ulong lostMs = LostSinceDue(write.Tables, write.Entity, former, write.Context.Time);
+        ulong lostMs = LostSinceDue(write.Tables, former, write.Context.Time);
         return lostMs == 0 ? null : Between(Math.Max(1, former.Due) - 1, former.Due + lostMs);
     }
 
     /// <summary>For how long a repeating timer may have gone on after its due time; 0 for any other.</summary>
-    private static ulong LostSinceDue(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
-    {
-        ulong lostMs = Math.Min(HeadStart.LengthOf(HeadStart.Of(tables, timer, now)), now.MillisecondsSince(new LogTime(timer.Due)));
-        if (lostMs == 0 || timer is { PeriodMs: 0, Schedule: null })
-        {
-            return 0;
-        }
-
-        // A confirmation that has come with the backup knows nothing of this restore.
-        return PutBacksFeature.Find(tables, entity)?.ConfirmedAt > Math.Max(timer.Token, tables.Catalog.RestoredClock) ? 0 : lostMs;
-    }
+    private static ulong LostSinceDue(EntityTables tables, TimerRow timer, LogTime now) => timer is { PeriodMs: 0, Schedule: null }
+        ? 0
+        : Math.Min(HeadStart.LengthOf(HeadStart.Of(tables, timer, now)), now.MillisecondsSince(new LogTime(timer.Due)));
 
     private static void NoteRoot(EntityTables tables, ReadOnlySpan<byte> entity, ByteString firing)
     {

@@ -29,6 +29,8 @@ public sealed class SkippedPeriodTests
 
         Assert.Contains("2 entities have a repeating timer", import.Errors, StringComparison.Ordinal);
         Assert.Contains(cluster.Transcript, line => line.Contains("Timers of 'meter' have skipped periods", StringComparison.Ordinal));
+        Assert.Contains("""Request: {"number":1""", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
+        Assert.Contains("reads Now while it handles Poll", Assert.Single(cluster.Transcript, line => line.Contains("reads Now")));
         Assert.Equal(3, _keys.Count);
         await cluster.SucceedsAsync("outbox", "requeue", "--all", "--force");
         await UntilPaidAsync(cluster, "billed", 1);
@@ -124,7 +126,7 @@ public sealed class SkippedPeriodTests
     [MaySkipPeriods]
     internal sealed record Poll(int Calls);
 
-    internal sealed record Bill(int Number) : IRequest<string>;
+    internal sealed record Bill(int Number, DateTimeOffset At) : IRequest<string>;
 
     internal sealed class MeterState
     {
@@ -145,7 +147,7 @@ public sealed class SkippedPeriodTests
         {
             if (State.Billed == State.Paid && State.Billed < due.Calls)
             {
-                Call("cards", new Bill(++State.Billed));
+                Call("cards", new Bill(++State.Billed, Now));
             }
         }
 
