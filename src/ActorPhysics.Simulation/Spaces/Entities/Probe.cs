@@ -41,6 +41,8 @@ internal sealed class NextProbeState : ProbeState
 /// <summary>A client's call, or a step of its transaction. The reply, and the text of a refusal, is the number of the handler run.</summary>
 internal sealed record ProbeCall(int Operation, int Step, ProbeAction Action) : IRequest<int>;
 
+/// <summary>Its work names no period, and no operator decides about held calls after a simulated restore.</summary>
+[MaySkipPeriods]
 internal sealed record ProbeTimer(int Setter, string Name);
 
 /// <summary>Without a subject, a restore would hold the calls that follow from it for an operator.</summary>
