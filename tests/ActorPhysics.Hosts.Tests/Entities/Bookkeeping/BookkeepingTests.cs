@@ -19,8 +19,7 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 /// <item>An entity that the export tells the operator to check is not put back, and only processes are put back without their timers.</item>
 /// <item>A backup file knows no later erasure, and an archive none of another cluster, so the clients repeat those after a restore.
 /// A cluster is given up only once its archive has all erasures.</item>
-/// <item>The books are judged after the operator has settled by the manual what the dead letters name, and nothing else.
-/// If both sides of a transfer are erased while it is under way, its letter has no data, and the operator pays it by hand.</item>
+/// <item>The books are judged after the operator has settled by the manual what the dead letters name, and nothing else.</item>
 /// </list>
 /// To add a kind of work, register its entity in <see cref="Builds"/>, order it in <see cref="Clients"/>, say in <see cref="Inspector"/> when it is
 /// busy, and list it in <see cref="PutBack"/>. A handler that turns another entity's message into further work must change its state.

@@ -23,9 +23,7 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
         await inspector.UntilAtRestAsync(DecideHeldAsync);
         foreach (DeadLetter letter in (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures))
         {
-            await (letter.Reason.Contains($"{nameof(AddCoins)}: It failed, and its data is erased", StringComparison.Ordinal)
-                ? PayByHandAsync(letter)
-                : site.Cluster.SucceedsAsync("outbox", "requeue", letter.Id));
+            await site.Cluster.SucceedsAsync("outbox", "requeue", letter.Id);
         }
 
         await inspector.UntilAtRestAsync(DecideHeldAsync);
@@ -52,21 +50,6 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
     {
         await site.OutboxAsync("requeue", "--force", "--reason", $"{nameof(Book)}: Held: it repeats one of several requests");
         await site.OutboxAsync("drop", "--destination", Provider.Meters, "--reason", "Held: its timer has skipped periods");
-    }
-
-    /// <summary>Both sides of a transfer were erased while it was under way. The letter names them, and only their coins are made good.</summary>
-    private async Task PayByHandAsync(DeadLetter letter)
-    {
-        await inspector.UntilAtRestAsync(DecideHeldAsync);
-        Coin[] found = await inspector.ReadCoinsAsync();
-        IEnumerable<Coin> named = clients.Promises.Coins.Where(coin =>
-            letter.Owner == $"'customer/{coin.Giver}'" && letter.Reason.StartsWith($"customer/{coin.Holder} ", StringComparison.Ordinal));
-        foreach (Coin coin in named.Where(coin => found.All(each => each.Name != coin.Name)))
-        {
-            await site.Entities.Get<Customer>(coin.Holder).AskAsync(new AddCoins([coin.Name]));
-        }
-
-        await site.Cluster.SucceedsAsync("outbox", "drop", letter.Id);
     }
 
     /// <summary>Leaves out the notices of the schedule, whose times change with each build.</summary>
