@@ -14,7 +14,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>Runs the handlers of consecutive calls off the loop, each on the state that the one before left. The loop reads the results after it has ended.</summary>
 /// <param name="type">Null if this build does not know it.</param>
 /// <param name="machineVersion">Of the shard's machine.</param>
-internal sealed class Batch(
+internal sealed partial class Batch(
     EntityRuntime runtime, Activation owner, EntityType? type, ulong version, StoredState stored, List<PendingCall> calls, int machineVersion)
 {
     // With one outcome of the largest size on top, a commit still fits the smallest default of limits.max-command-bytes.
@@ -229,9 +229,8 @@ internal sealed class Batch(
             WorkSource source = Marks.SourceOf(call.Origin, machineVersion, nowMs);
             WaitEnds? ends = Marks.EndsFor(call.Call, WaitEnds);
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
-            StoredState seen = isLate ? new StoredState(ByteString.Empty) : State;
-            (Outcome outcome, StoredState after) =
-                await known.RunAsync(known.IdOf(owner.Key), seen, call.Call.Message, services, now: now).ConfigureAwait(false);
+            var handling = new Handling(known, isLate ? new StoredState(ByteString.Empty) : State, services, now);
+            (Outcome outcome, StoredState after) = await HandleAsync(handling).ConfigureAwait(false);
             if (isLate)
             {
                 outcome = LateMessages.OnlySendsOf(call.Call, Marks.Erasure, outcome);
@@ -244,13 +243,14 @@ internal sealed class Batch(
 
             if (call.IsDelivery)
             {
+                if (source.MayRepeat && services.Flow.HasReadTime)
+                {
+                    await CheckClockAsync(outcome, handling).ConfigureAwait(false);
+                }
+
                 KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
                 Marks.MarkSkippedPeriods(outcome, call.Call.Message, source, known);
                 runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
-                if (source.MayRepeat && services.Flow.HasReadTime)
-                {
-                    runtime.Types.SubjectWarnings.CheckClock(outcome, known, call.Call.Message.Name, services.Flows.Logger);
-                }
             }
 
             runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);
@@ -266,7 +266,8 @@ internal sealed class Batch(
         }
         catch (Exception fault)
         {
-            return (new Outcome { Reply = Outcomes.ReplyOf(fault) }, fault);
+            CallReply reply = LateMessages.NoteErasureIn(Outcomes.ReplyOf(fault), call.Call, Marks.Erasure, exists: !State.Bytes.IsEmpty);
+            return (new Outcome { Reply = reply }, fault);
         }
     }
 

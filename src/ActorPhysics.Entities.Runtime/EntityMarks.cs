@@ -19,6 +19,8 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
 
     public ulong DueOfFiring { get; init; }
 
+    public TimeRange? FirstRunOfFiring { get; init; }
+
     public TimerDoubt DoubtOfFiring { get; init; }
 
     public RestoreHistory Restores { get; init; }
@@ -31,6 +33,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
 
     /// <summary>Whether a restore has erased the entity, and an operator has neither put it back nor dropped its note.</summary>
     public bool IsUnsettled { get; init; }
+
+    /// <summary>Of an entity that may equal the line of its put-back. See <see cref="FiredTimers.FindSince"/>.</summary>
+    public TimerRow[]? FiredSinceBackup { get; init; }
 
     public static EntityMarks Read(EntityTables tables, ReadOnlySpan<byte> entity, List<PendingCall> batch, int machineVersion, LogTime now)
     {
@@ -51,6 +56,11 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
             marks = marks with { HeadStartOfDelay = RepeatedWaits.HeadStartOfDelay(tables, entity, now) };
         }
 
+        if (batch[0].Call.Repair is { PutBack: { } line, AsOf: > 0, SameAtVersion: not 0 } repair)
+        {
+            marks = marks with { FiredSinceBackup = FiredTimers.FindSince(tables, entity, line, repair.AsOf) };
+        }
+
         ulong token = batch[0].Call.Repair?.PutBack is null ? 0 : PutBacksFeature.TokenOf(tables, entity);
         Tombstone? erasure = Tombstones.Find(tables, entity);
         bool isPutBack = UnfinishedErasures.IsPutBack(tables, entity, erasure);
@@ -63,6 +73,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         Firing = EffectIds.OfFiring(entity, timer),
         HeadStartOfFiring = HeadStart.Of(tables, timer, now),
         DueOfFiring = timer.Due,
+        FirstRunOfFiring = timer.FirstRun,
         DoubtOfFiring = TimerDoubt.Read(tables, entity, timer, now),
     };
 
@@ -70,6 +81,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         new(machineVersion, origin, Firing, HeadStartOfFiring)
         {
             DueOfFiring = DueOfFiring,
+            FirstRunOfFiring = FirstRunOfFiring,
             Restores = Restores,
             NowMs = nowMs,
         };

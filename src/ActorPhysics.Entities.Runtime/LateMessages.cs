@@ -94,6 +94,19 @@ internal static class LateMessages
         }
     }
 
+    /// <summary>Tells the sender that the receiver's erasure may have caused a refusal, so that its own erasure spares the letter.</summary>
+    /// <param name="exists">Whether the handler has found an entity.</param>
+    public static CallReply NoteErasureIn(CallReply reply, EntityCall call, Tombstone? erasure, bool exists)
+    {
+        if (reply is { Kind: ReplyKind.Refused, Failure: 0 } && erasure is not null && call.Queued is { Number: 0 } queued
+            && (!exists || queued.Since < erasure.Time || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin))))
+        {
+            reply.Failure = KeptLetters.RefusedByErased;
+        }
+
+        return reply;
+    }
+
     /// <summary>The former cluster may have sent it before the erasure. A requeue is an operator's decision to deliver it all the same.</summary>
     private static bool IsSentAgainByRestore(Origin origin) => origin.HeadStartMs > 0 && !origin.Receipt.Span.Contains((byte)'#');
 

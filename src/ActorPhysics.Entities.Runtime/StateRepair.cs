@@ -31,7 +31,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             : throw UnknownType();
 
         // Whatever the version, so that an import can be run again. A deleted entity may still have events to erase.
-        bool isSame = JsonEscapes.AreSame(after.Span, before.Bytes.Span) && (Repair.PutBack is null || Repair.SameAtVersion == version);
+        bool isSame = JsonEscapes.AreSame(after.Span, before.Bytes.Span) && HasSameContents(version);
         if (isSame && !Repair.Erases)
         {
             return (new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }, before);
@@ -94,6 +94,18 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     }
 
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
+
+    /// <summary>Other entities may count a timer's firings, so one that has gone on is a difference unless its work may be done twice.</summary>
+    private bool HasSameContents(ulong version)
+    {
+        if (Repair.PutBack is null || Repair.SameAtVersion != version)
+        {
+            return Repair.PutBack is null;
+        }
+
+        return version == 0 || Repair.AsOf == 0 || types.Find(call.Key.Span) is not { } type
+            || marks.FiredSinceBackup?.All(timer => TimerDoubt.MaySkip(timer.Name, type.FindHandler(timer.Message.Name))) == true;
+    }
 
     private Outcome PutBackOf(CallReply reply, ByteString state)
     {

@@ -18,8 +18,9 @@ public abstract class Entity
     {
         get
         {
-            Flow.Current?.HasReadTime = true;
-            return Context.Now;
+            Flow? flow = Flow.Current;
+            flow?.HasReadTime = true;
+            return Context.Now + (flow?.ClockShift ?? default);
         }
     }
 

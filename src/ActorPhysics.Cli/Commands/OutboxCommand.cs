@@ -135,7 +135,7 @@ internal static class OutboxCommand
         ["request"] = RequestOf(dead),
     };
 
-    /// <summary>Null unless the letter stands for a held call or message.</summary>
+    /// <summary>Null unless the letter stands for a held call or message, or has outlasted an erasure.</summary>
     private static string? RequestOf(DeadEffect dead) => dead.Effect.Payload.IsEmpty ? null : Encoding.UTF8.GetString(dead.Effect.Payload.Span);
 
     private static JsonObject ToJson(OwedEffect owed) => new()

@@ -81,7 +81,7 @@ internal static class ScrubCommand
             ScrubSurvey survey = await ScrubSurvey.TakeAsync(client, order, cancellation);
             if (survey.Nodes.FirstOrDefault(node => node.Report is { IsDone: false }) is not { } busy || clock.Elapsed >= wait)
             {
-                return survey with { Pending = pending };
+                return survey with { Pending = Math.Max(pending, survey.Pending) };
             }
 
             if (clock.Elapsed >= reportAt && busy.Report!.Obstacle != "")

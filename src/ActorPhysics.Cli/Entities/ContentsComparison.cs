@@ -22,7 +22,7 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
         return isSame ? row.Version : 0;
     }
 
-    /// <summary>A repeating timer that has merely gone on is the same timer.</summary>
+    /// <summary>The node judges a repeating timer that has merely gone on, since it knows the declarations of messages.</summary>
     private static bool IsSame(TimerRow stored, TimerRow wanted) =>
         Compact(wanted).Equals(Compact(stored is { PeriodMs: 0, Schedule: null } ? stored : new TimerRow(stored) { Due = wanted.Due }));
 

@@ -76,7 +76,8 @@ internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pe
 
         if (Pending > 0)
         {
-            yield return $"pending: {Pending} calls or messages of erased entities keep their data until they end; see 'actorphysics outbox'";
+            yield return $"pending: {Pending} calls or messages of erased entities keep their data until they end; see 'actorphysics outbox', "
+                + "also with --dead";
         }
 
         foreach (string finding in Untraced)

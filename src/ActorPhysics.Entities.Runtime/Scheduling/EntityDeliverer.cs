@@ -86,11 +86,11 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         switch (reply.Kind)
         {
             case ReplyKind.Done or ReplyKind.Refused when Questions.IsQuestion(item) && reply.IsRecorded:
-                return new AttemptResult(new Settlement { Answer = Questions.AnswerOf(reply) }, DeliveryOutcome.Delivered);
+                return new AttemptResult(Questions.SettlementOf(reply), DeliveryOutcome.Delivered);
             case ReplyKind.Done:
                 return AttemptResult.Done();
             case ReplyKind.Refused:
-                return AttemptResult.Dead(DescribeRefusal(item, reply.Reason));
+                return GiveUp(DescribeRefusal(item, reply.Reason), KeptLetters.IsRefusalOfErased(reply));
             case ReplyKind.NoRoom:
                 return SentAt(AttemptResult.Postponed(), Math.Min(reply.Time, attempt.BeganAt.UnixMilliseconds));
             case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
@@ -118,6 +118,13 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         _ when reason.StartsWith(DeadLetters.Describe(item, ""), StringComparison.Ordinal) => reason,
         _ => DeadLetters.Describe(item, reason),
     };
+
+    private static AttemptResult GiveUp(string reason, bool isRefusedByErased)
+    {
+        AttemptResult dead = AttemptResult.Dead(reason);
+        dead.Settlement.IsRefusedByErased = isRefusedByErased;
+        return dead;
+    }
 
     private static AttemptResult GiveUpInDoubt(OwedItem item, string reason)
     {
@@ -269,7 +276,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 await caller.AskShardAsync(close, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
             return (Verdict)verdict.Result.Span[0] switch
             {
-                Verdict.Done => AttemptResult.Dead(last.Settlement.Reason),
+                Verdict.Done => GiveUp(last.Settlement.Reason, last.Settlement.IsRefusedByErased),
 
                 // The next attempt fetches the reply.
                 Verdict.Conflict when Questions.IsQuestion(attempt.Item) => AttemptResult.Postponed(),

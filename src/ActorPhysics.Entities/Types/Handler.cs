@@ -90,6 +90,9 @@ internal sealed class Handler
 
     public Type Message { get; }
 
+    /// <summary>Whether its message says that its work does no harm under a second key.</summary>
+    public bool MayRunTwice => Message.IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false);
+
     /// <summary>Null if it returns nothing.</summary>
     public ValueCodec? Reply { get; }
 

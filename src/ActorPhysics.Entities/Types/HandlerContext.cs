@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
@@ -19,6 +20,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public const string Expiry = "";
 
     private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMilliseconds(10);
+    private static readonly ConcurrentDictionary<Type, bool> Outlasting = [];
 
     // The state when the handler called Delete; null if it has not.
     private ByteString? _deleted;
@@ -240,6 +242,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             IsUnordered = options?.IsUnordered ?? false,
             LimitKey = options?.LimitKey is { } key ? Names.Require(key, "call's limit key") : TenantUnderLimit(destination),
             Subject = SubjectOf(request),
+            OutlastsErasure = OutlastsErasure(request),
         };
         call.IsLimitedByTenant = options?.LimitKey is null && call.LimitKey.Length > 0;
         object? copy = Copies is null ? null : ServiceRequests.Read(request.GetType(), message.Json.Memory);
@@ -272,7 +275,13 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     private PreparedSend Prepare(Type entity, string to, object message)
     {
         EntityType target = type.Types.Require(entity);
-        var send = new Send { Entity = target.KeyOf(to), Message = Encode(target, message), Subject = SubjectOf(message) };
+        var send = new Send
+        {
+            Entity = target.KeyOf(to),
+            Message = Encode(target, message),
+            Subject = SubjectOf(message),
+            OutlastsErasure = OutlastsErasure(message),
+        };
         return new PreparedSend(send, entity, to, Copies is null ? null : target.HandlerOf(message).Decode(send.Message));
     }
 
@@ -304,6 +313,9 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         : destination;
 
     public static string SubjectOf(object message) => message is IHasSubject about ? Names.Require(about.Subject, "subject") : "";
+
+    private static bool OutlastsErasure(object message) =>
+        Outlasting.GetOrAdd(message.GetType(), static each => each.IsDefined(typeof(OutlastsErasureAttribute), inherit: false));
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
 }

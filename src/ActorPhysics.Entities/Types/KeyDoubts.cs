@@ -45,6 +45,10 @@ internal static partial class KeyDoubts
     public static void Mark(Send send, KeyDoubt doubt, ulong lengthMs = 0) =>
         send.HeadStartMs = HeadStart.Combine(send.HeadStartMs, HeadStart.InDoubt(doubt, lengthMs));
 
+    /// <inheritdoc cref="Mark(Send, KeyDoubt, ulong)"/>
+    public static void Mark(TimerRow timer, KeyDoubt doubt, ulong lengthMs = 0) =>
+        timer.HeadStartMs = HeadStart.Combine(timer.HeadStartMs, HeadStart.InDoubt(doubt, lengthMs));
+
     private static IEnumerable<ulong> HeadStartsOf(Outcome outcome) =>
         Sends.In(outcome).Select(static send => send.HeadStartMs).Concat(outcome.Timers.Select(static timer => timer.HeadStartMs));
 

@@ -73,6 +73,11 @@ internal static class Outcomes
             RepeatedWork.RemoveFrom(outcome);
         }
 
+        if (machineVersion < EntityRequests.KeptLettersVersion && OutlastingSends.AreIn(outcome))
+        {
+            OutlastingSends.RemoveMarksFrom(outcome);
+        }
+
         CallBodies.FitTo(outcome, machineVersion);
     }
 

@@ -21,12 +21,18 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
         return new TimerDoubt((next is null ? 0 : LengthOf(before)) + (adds ? LengthOf(added) : 0), next ?? before?.To ?? 0, adds);
     }
 
+    /// <param name="handler">Null for an expiry.</param>
+    public static bool MaySkip(string timer, Handler? handler) => IsOfRuntime(timer) || handler?.MayRunTwice != false;
+
+    public static bool IsOfRuntime(string timer) =>
+        timer is HandlerContext.Expiry or StepRunner.DelayTimer or StepRunner.CheckTimer or StepSignal.Watch;
+
     /// <summary>Marks the work whose ids derive from the firing, unless the timer's message has <see cref="MaySkipPeriodsAttribute"/>.</summary>
     /// <param name="handler">Null for an expiry.</param>
     /// <exception cref="EntityException">The shard cannot keep skipped periods yet, so the timer must wait.</exception>
     public void ApplyTo(Outcome outcome, string timer, Handler? handler, int machineVersion)
     {
-        if (LengthMs == 0 || IsOfRuntime(timer) || handler?.Message.IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false) != false)
+        if (LengthMs == 0 || MaySkip(timer, handler))
         {
             outcome.MadeUpThrough = MadeUpThrough == 0 ? 0 : EntityRequests.MaxTime;
             return;
@@ -43,7 +49,7 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
         // A timer that sets itself again takes the periods over instead, so that an operator can end its doubt.
         foreach (TimerRow other in outcome.Timers.Where(each => IsOfFiring(each) && each.Name != timer))
         {
-            other.HeadStartMs = HeadStart.Combine(other.HeadStartMs, HeadStart.InDoubt(KeyDoubt.Order, LengthMs));
+            KeyDoubts.Mark(other, KeyDoubt.Order, LengthMs);
             outcome.SkipsPeriods = true;
         }
 
@@ -71,9 +77,6 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
     }
 
     private static ulong LengthOf(TimeRange? range) => range is null ? 0 : range.To - range.From;
-
-    private static bool IsOfRuntime(string timer) =>
-        timer is HandlerContext.Expiry or StepRunner.DelayTimer or StepRunner.CheckTimer or StepSignal.Watch;
 
     /// <summary>The work of a step or a job has a cause of its own, and so keeps its ids whichever firing leads to it.</summary>
     private static bool IsOfFiring(Send send) => send is { HasCancel: false, Cause.IsEmpty: true } && !StepSignal.IsName(send.Message.Name);

@@ -13,6 +13,8 @@ internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = 
 {
     public ulong DueOfFiring { get; init; }
 
+    public TimeRange? FirstRunOfFiring { get; init; }
+
     public RestoreHistory Restores { get; init; }
 
     public ulong NowMs { get; init; }
@@ -22,6 +24,23 @@ internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = 
 
     /// <summary>Whether the work may have been done before a restore or put-back.</summary>
     public bool MayRepeat => HeadStartMs > 0;
+
+    /// <summary>The earliest time at which the entity may have done the work before its restore or put-back; null if it cannot have.</summary>
+    public ulong? FirstTime
+    {
+        get
+        {
+            ulong lengthMs = HeadStart.LengthOf(HeadStartMs);
+            if (lengthMs == 0 || (HeadStart.IsOfPutBack(HeadStartMs) && !Restores.WasPutBack))
+            {
+                return null;
+            }
+
+            ulong end = HeadStart.IsOfPutBack(HeadStartMs) || Restores.RestoredAt == 0 ? NowMs : Restores.RestoredAt;
+            TimeRange? firstRun = Origin is { TimerToken: not 0 } ? FirstRunOfFiring : Origin?.FirstRun;
+            return firstRun?.From ?? (end - Math.Min(end, lengthMs));
+        }
+    }
 
     /// <inheritdoc cref="HeadStart.IsLegacy"/>
     public bool RepeatsLegacy => HeadStart.IsLegacy(HeadStartMs) || Restores.MayPrecedeUpgrade(HeadStartMs, NowMs);

@@ -93,6 +93,9 @@ internal static class EntityRequests
     /// <summary>From this version on, a timer keeps the periods that a restore or put-back has made it skip.</summary>
     public const int SkippedPeriodsVersion = 22;
 
+    /// <summary>From this version on, a dead letter can keep its data through an erasure, and a cancelled timer leaves its skipped periods.</summary>
+    public const int KeptLettersVersion = 23;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
@@ -179,6 +182,11 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
+        if (OutlastingSends.AreIn(command))
+        {
+            return KeptLettersVersion;
+        }
+
         if (RepeatedWork.HasSkippedPeriods(command))
         {
             return SkippedPeriodsVersion;

@@ -65,6 +65,15 @@ public sealed class HourlyLoan : Entity<HourlyLoan.Books>
         }
     }
 
+    public void Handle(Stop stop)
+    {
+        CancelTimer("bill");
+        if (stop.Next is { } terms)
+        {
+            Handle(terms);
+        }
+    }
+
     public void Handle(Bill bill) => Call("cards", bill.HasSubject ? new Interest(bill.Number) : new Fee(bill.Number));
 
     public void Handle(Poll _) => Call("cards", new Fee(0));
@@ -83,6 +92,8 @@ public sealed class HourlyLoan : Entity<HourlyLoan.Books>
     }
 
     public sealed record Due(Terms Terms);
+
+    public sealed record Stop(Terms? Next);
 
     [MaySkipPeriods]
     public sealed record Poll;

@@ -67,7 +67,14 @@ public abstract class LoanHarness
         WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
         var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source, WaitEnds = ends, Flows = new FlowHost(Log) };
         var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
-        (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services, now: now);
+        var flow = new Flow(services.Flows, call.Key);
+        Outcome outcome = await RunInAsync(flow);
+        if (flow.HasReadTime)
+        {
+            await ClockDoubts.MarkAsync(
+                outcome, call.Message, source, type, shift => RunInAsync(new Flow(services.Flows, call.Key) { ClockShift = shift }));
+        }
+
         KeyDoubts.Check(outcome, source, call.Key, logger: null);
         marks.MarkSkippedPeriods(outcome, call.Message, source, type);
         outcome.Origin = origin;
@@ -75,6 +82,9 @@ public abstract class LoanHarness
         outcome.FitTo(shard.State.MachineVersion, row.State);
         var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
         Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
+
+        async ValueTask<Outcome> RunInAsync(Flow each) =>
+            (await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services with { Flow = each }, now: now)).Outcome;
     }
 
     private static EntityMarks MarksOf(TestShard shard, ByteString entity, Origin origin)

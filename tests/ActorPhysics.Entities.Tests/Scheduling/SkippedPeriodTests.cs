@@ -3,28 +3,13 @@ using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
-using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.HourlyLoan;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
 /// <summary>A timer bills each hour. Its entity comes back from a backup, and lacks the hours since. The tests start on a Friday at 8:00.</summary>
-public sealed class SkippedPeriodTests : LoanHarness
+public sealed class SkippedPeriodTests : LostHoursHarness
 {
-    private const string Loan = "loan/a";
-    private const ulong MinuteMs = 60_000;
-
-    private readonly List<OwedItem> _lostCalls = [];
-
-    public SkippedPeriodTests() => Build = BuildOf(typeof(HourlyLoan));
-
-    public enum Return
-    {
-        Restore,
-        PutBack,
-        PutBackWithoutTimers,
-    }
-
     public static TheoryData<Kind, Return, Detour, bool> Ways
     {
         get
@@ -66,7 +51,7 @@ public sealed class SkippedPeriodTests : LoanHarness
 
         await RunHoursAsync(shard, 8);
 
-        Assert.InRange(_lostCalls.Count, 3, 4);
+        Assert.InRange(LostCalls.Count, 3, 4);
         AssertKeysAreRight(shard);
         Assert.NotEmpty(NewCallsOf(shard).Concat(HeldMessagesOf(shard)));
     }
@@ -136,7 +121,7 @@ public sealed class SkippedPeriodTests : LoanHarness
         await RunHoursAsync(shard, 2);
 
         Assert.Equal([false, false, false], HoldsOf(shard));
-        Assert.Equal(Assert.Single(_lostCalls).Id, NewCallsOf(shard)[0].Id);
+        Assert.Equal(Assert.Single(LostCalls).Id, NewCallsOf(shard)[0].Id);
     }
 
     [Theory]
@@ -149,7 +134,7 @@ public sealed class SkippedPeriodTests : LoanHarness
         await RunHoursAsync(shard, 5);
 
         Assert.DoesNotContain(true, HoldsOf(shard));
-        Assert.Equal(_lostCalls.Select(call => call.Id), NewCallsOf(shard).Take(_lostCalls.Count).Select(call => call.Id));
+        Assert.Equal(LostCalls.Select(call => call.Id), NewCallsOf(shard).Take(LostCalls.Count).Select(call => call.Id));
     }
 
     [Theory]
@@ -217,10 +202,57 @@ public sealed class SkippedPeriodTests : LoanHarness
     {
         TestShard shard = await GoBackAsync(new Terms(kind), way, hours: 3);
 
-        await HandleAsync(shard, new EntityCall { Key = ByteString.CopyFromUtf8(Loan), Message = Encode(new Terms(kind)) }, new Origin());
+        await CallAsync(shard, new Terms(kind));
         await RunHoursAsync(shard, 4);
 
         Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
+    [Theory]
+    [InlineData(Kind.Periodic, Return.Restore, false, false)]
+    [InlineData(Kind.Periodic, Return.PutBack, true, false)]
+    [InlineData(Kind.Cron, Return.Restore, true, true)]
+    [InlineData(Kind.Cron, Return.PutBack, false, true)]
+    public async Task A_timer_that_is_cancelled_leaves_its_periods_to_the_next(Kind kind, Return way, bool hasFired, bool inOneHandler)
+    {
+        TestShard shard = await GoBackAsync(new Terms(kind), way, hours: 3);
+        await RunAsync(shard, hasFired ? [1] : []);
+
+        await CallAsync(shard, new Stop(inOneHandler ? new Terms(kind) : null));
+        await (inOneHandler ? Task.CompletedTask : CallAsync(shard, new Terms(kind)));
+        await RunHoursAsync(shard, hasFired ? 3 : 4);
+
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
+    [Fact]
+    public async Task A_confirmation_covers_the_periods_of_a_cancelled_timer()
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
+        await CallAsync(shard, new Stop(Next: null));
+
+        Confirm(shard);
+        await CallAsync(shard, new Terms(Kind.Periodic));
+        await RunHoursAsync(shard, 1);
+
+        Assert.Equal([false], HoldsOf(shard));
+    }
+
+    [Fact]
+    public async Task The_periods_of_many_cancelled_timers_count_for_each()
+    {
+        TestShard shard = await OpenAsync(new Terms(Kind.Periodic));
+        string[] names = [.. Enumerable.Range(0, 40).Select(number => $"{number}")];
+        shard.Commit(Loan, TestShard.Setting([.. names.Select(name => TestShard.Timer(name, shard.Now + HourMs, HourMs))]));
+        shard = shard.Restore(incarnation: 8);
+        shard.Now += 3 * HourMs;
+
+        shard.Commit(Loan, TestShard.Setting([.. names.Append("bill").Select(name => new TimerRow { Name = name })]));
+        await CallAsync(shard, new Terms(Kind.Periodic));
+        await RunHoursAsync(shard, 1);
+
+        Assert.Equal([true], HoldsOf(shard));
+        Assert.Single(PutBacksFeature.Find(shard.Machine.Tables, "loan/a"u8)!.CancelledPeriods);
     }
 
     [Fact]
@@ -341,66 +373,5 @@ public sealed class SkippedPeriodTests : LoanHarness
             shard.Handle(Assert.Single(shard.Plan()), new Outcome { Sends = { named, TestShard.Call("cards") }, SkipsPeriods = skipsPeriods });
             Assert.Empty(shard.Plan());
         }
-    }
-
-    private static OwedItem[] CallsOf(TestShard shard) =>
-        [.. OwedListing.ReadAll(shard.Machine.Tables).Where(item => item.Call.AnswerToken != 0).OrderBy(item => item.Number)];
-
-    private static IEnumerable<OwedItem> HeldMessagesOf(TestShard shard) =>
-        OwedListing.ReadAll(shard.Machine.Tables).Where(item => item is { Queue: OwedQueues.Messages, HeldAs.IsEmpty: false });
-
-    private static void Confirm(TestShard shard)
-    {
-        ulong version = shard.Machine.Tables.RowOf("loan/a"u8).Version;
-        var outcome = new Outcome { Origin = new Origin(), Reply = new CallReply(), Steering = Steering.Confirm };
-        var commit = new Commit { ExpectedVersion = version, Outcomes = { outcome } };
-        Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = ByteString.CopyFromUtf8(Loan), Commit = commit }));
-    }
-
-    private OwedItem[] NewCallsOf(TestShard shard) => [.. CallsOf(shard).Where(call => !_lostCalls.Exists(lost => lost.Number == call.Number))];
-
-    private bool[] HoldsOf(TestShard shard) => [.. NewCallsOf(shard).Select(call => !call.HeldAs.IsEmpty)];
-
-    /// <summary>What a provider would see of the calls that are not held: each bill under one key, and each key for one bill.</summary>
-    private void AssertKeysAreRight(TestShard shard)
-    {
-        (ByteString Key, string Bill)[] seen =
-        [
-            .. _lostCalls.Concat(NewCallsOf(shard).Where(call => call.HeldAs.IsEmpty))
-                .Select(call => (call.Id, call.Call.Message.Json.ToStringUtf8())).Distinct(),
-        ];
-        Assert.Distinct(seen.Select(each => each.Bill));
-        Assert.Distinct(seen.Select(each => each.Key));
-    }
-
-    private Task RunHoursAsync(TestShard shard, int hours) => RunAsync(shard, [1, .. Enumerable.Repeat(10 * MinuteMs, 6 * hours)]);
-
-    private async Task<TestShard> OpenAsync(Terms terms, int? version = null)
-    {
-        var shard = new TestShard(version ?? EntityMachine.Definition.Version);
-        Send(shard, terms);
-        await RunAsync(shard, 0);
-        return shard;
-    }
-
-    /// <summary>Takes a backup, lets the loan go on for these hours and a few minutes, and takes it back.</summary>
-    private async Task<TestShard> GoBackAsync(Terms terms, Return way, int hours)
-    {
-        TestShard former = await OpenAsync(terms);
-        former.Wait(1);
-        TestShard shard = way == Return.Restore ? former.Restore(incarnation: 8) : former;
-        PutBack line = way == Return.PutBackWithoutTimers ? new PutBack { KeepsTimersSince = former.Now } : former.Export(Loan);
-        ByteString state = former.Machine.Tables.RowOf("loan/a"u8).State;
-        await RunAsync(former, [.. Enumerable.Repeat(10 * MinuteMs, 6 * hours), 5 * MinuteMs]);
-        _lostCalls.AddRange(CallsOf(former));
-        shard.Now = former.Now + MinuteMs;
-        if (way != Return.Restore)
-        {
-            EntityRequest putBack = shard.RequestOf(Loan, new Outcome { PutBack = line });
-            putBack.Commit.Outcomes[0].State = state;
-            Assert.Equal(Verdict.Done, shard.Apply(putBack));
-        }
-
-        return shard;
     }
 }

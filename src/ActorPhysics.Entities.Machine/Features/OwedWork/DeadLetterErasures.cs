@@ -58,7 +58,12 @@ internal static class DeadLetterErasures
             }
             else
             {
-                tables.Put(key, WithoutData(dead));
+                DeadRow erased = Erase(dead);
+                tables.Put(key, erased);
+                if (KeptLetters.IsOne(erased.Item))
+                {
+                    tables.Queues.Change(erased.Item.Queue).OfErased++;
+                }
             }
         }
     }
@@ -66,8 +71,13 @@ internal static class DeadLetterErasures
     public static bool IsOfErased(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead) =>
         !HeldCalls.IsLetter(dead) && ErasedWork.MarkOf(tables, EntityKeys.EntityOf(key), dead.Item) != 0;
 
+    /// <summary>What remains of a letter whose entity is erased. One of the <see cref="KeptLetters"/> only gets its mark.</summary>
+    public static DeadRow Erase(DeadRow dead) => dead.Item.OutlastsErasure
+        ? new DeadRow(dead) { Item = { AfterErasure = Math.Max(dead.Item.AfterErasure, ErasedWork.Answered) } }
+        : WithoutData(dead);
+
     /// <summary>The letter itself stays, since it may stand for a refund that somebody must now make by hand.</summary>
-    public static DeadRow WithoutData(DeadRow dead)
+    private static DeadRow WithoutData(DeadRow dead)
     {
         var item = new OwedItem(dead.Item)
         {

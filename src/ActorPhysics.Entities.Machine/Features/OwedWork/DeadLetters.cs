@@ -32,8 +32,9 @@ internal static class DeadLetters
         Remove(tables, key);
         var dead = new DeadRow { Item = item, GivenUpAt = now.UnixMilliseconds, Reason = end.Reason, IsInDoubt = end.IsInDoubt };
         dead.IsAnswered = end.HasLostReply;
-        tables.Put(key, DeadLetterErasures.IsOfErased(tables, key, dead) ? DeadLetterErasures.WithoutData(dead) : dead);
-        tables.Queues.Change(item.Queue).Dead++;
+        dead = DeadLetterErasures.IsOfErased(tables, key, dead) ? DeadLetterErasures.Erase(dead) : dead;
+        tables.Put(key, dead);
+        tables.Queues.CountDead(dead.Item, change: 1);
         RequeueDoubts.CountLetter(tables, entity, item, change: 1);
     }
 
@@ -43,7 +44,7 @@ internal static class DeadLetters
         if (end.HasLostReply && context.MachineVersion >= EntityRequests.LongCallsVersion)
         {
             var named = new EntityCall { Key = call.Call.Key, Message = new Message { Name = call.Call.Message.Name } };
-            Add(tables, entity, new OwedItem(call) { Call = named }, end, context.Time);
+            Add(tables, entity, new OwedItem(call) { Call = named, OutlastsErasure = false }, end, context.Time);
         }
     }
 
@@ -52,7 +53,7 @@ internal static class DeadLetters
         if (tables.Find(key, DeadRow.Parser) is { } dead)
         {
             tables.Store.Delete(key);
-            tables.Queues.Change(dead.Item.Queue).Dead--;
+            tables.Queues.CountDead(dead.Item, change: -1);
             RequeueDoubts.CountLetter(tables, EntityKeys.EntityOf(key), dead.Item, change: -1);
         }
     }
@@ -83,6 +84,7 @@ internal static class DeadLetters
             }
 
             Remove(tables, key);
+            KeptLetters.NoteRemoval(tables, context, EntityKeys.EntityOf(key), dead.Item);
             change = change with { Changed = change.Changed + 1 };
             if (HeldCalls.IsLetter(dead))
             {
@@ -108,7 +110,7 @@ internal static class DeadLetters
     }
 
     private static bool CanBeRequeued(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead) =>
-        !dead.IsAnswered && !DeadLetterErasures.IsOfErased(tables, key, dead);
+        !dead.IsAnswered && (dead.Item.OutlastsErasure || !DeadLetterErasures.IsOfErased(tables, key, dead));
 
     /// <summary>Nothing else would move the fan-out on, so a drop sends this message again. It does nothing if the fan-out has ended.</summary>
     private static bool IsAwaitedByFanOut(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead) =>
@@ -146,6 +148,8 @@ internal static class DeadLetters
             FirstRun = former.FirstRun,
             HeldAs = former.HeldAs,
             Repeats = former.Repeats,
+            OutlastsErasure = former.OutlastsErasure,
+            AfterErasure = KeptLetters.MarkOfRequeued(tables, entity, former),
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.

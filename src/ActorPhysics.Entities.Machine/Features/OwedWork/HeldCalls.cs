@@ -25,6 +25,9 @@ internal static class HeldCalls
     private const string ReasonOfOrder = "Held: it repeats one of several requests without IHasSubject, or follows from a request or timer in "
         + "doubt. It may have run under another key. Drop it, or requeue it with --force.";
 
+    private const string ReasonOfOrderOrClock = "Held: it repeats one of several requests without IHasSubject, depends on Now, or follows from work "
+        + "in doubt. Its key may be wrong. Drop it, or requeue it with --force.";
+
     public static bool IsLetter(DeadRow dead) => dead is { IsInDoubt: true, Item.HeldAs.IsEmpty: false };
 
     /// <summary>Has an item of an entity that was put back held, unless the doubt is none.</summary>
@@ -210,7 +213,7 @@ internal static class HeldCalls
             && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
         if (mayBeInherited && machineVersion >= EntityRequests.SkippedPeriodsVersion)
         {
-            return ReasonOfOrder;
+            return machineVersion >= EntityRequests.KeptLettersVersion ? ReasonOfOrderOrClock : ReasonOfOrder;
         }
 
         string origin = HeadStart.DoubtOf(item.HeadStartMs) switch

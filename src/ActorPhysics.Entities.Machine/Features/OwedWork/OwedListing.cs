@@ -89,7 +89,7 @@ internal static class OwedListing
         }
     }
 
-    /// <summary>The letter of a held item has the beginning of its request as the payload, unless its entity is erased.</summary>
+    /// <summary>A kept letter has the beginning of its request as the payload. So has that of a held item, unless an erasure hides it.</summary>
     public static IEnumerable<DeadEffect> ReadDead(EntityTables tables)
     {
         for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
@@ -121,13 +121,15 @@ internal static class OwedListing
         OwedItem? held = HeldCalls.IsLetter(dead) ? HeldCalls.FindHeld(tables, entity, dead.Item) : null;
         dead.Reason += HeldCalls.IsLetter(dead) ? HeldCalls.Identify(dead.Item, held) : "";
         dead.Reason += RequeueDoubts.Describe(tables, entity, dead);
+        dead.Reason += KeptLetters.IsOne(dead.Item) ? KeptLetters.Notice : "";
         DeadEffect letter = DeadLetters.ToEffect(key, dead);
-        if (held is null || ErasedWork.MarkOf(tables, entity, held) != 0)
+        OwedItem? shown = KeptLetters.IsOne(dead.Item) ? dead.Item : held;
+        if (shown is null || (!shown.OutlastsErasure && ErasedWork.MarkOf(tables, entity, shown) != 0))
         {
             return letter;
         }
 
-        ReadOnlyMemory<byte> request = held.Call.Message.Json.Memory;
+        ReadOnlyMemory<byte> request = shown.Call.Message.Json.Memory;
         return letter with { Effect = letter.Effect with { Payload = request[..Math.Min(request.Length, MaxShownRequestBytes)] } };
     }
 

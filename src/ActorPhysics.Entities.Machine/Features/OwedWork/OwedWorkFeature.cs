@@ -19,6 +19,8 @@ internal sealed class OwedWorkFeature : Feature
         Staying(EntityTable.NamedCalls, Remains.RowsWithoutData),
         Staying(EntityTable.Deadlines, Remains.RowsWithoutData).ByTime(),
         Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = OwedKeys.RankedBytesOf },
+
+        // The KeptLetters are the exception.
         Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData) with
         {
             EntityAt = static _ => 1 + EffectIds.Bytes,
@@ -71,7 +73,7 @@ internal sealed class OwedWorkFeature : Feature
     {
         if (key[0] == (byte)EntityTable.DeadLetters)
         {
-            counts.Queues.Change(DeadRow.Parser.ParseFrom(value).Item.Queue).Dead += change;
+            counts.Queues.CountDead(DeadRow.Parser.ParseFrom(value).Item, change);
         }
         else if (key[0] == (byte)EntityTable.Lanes)
         {

@@ -26,6 +26,9 @@ internal static class Questions
 
     public static bool IsLateAnswer(Message message) => message.Answer is not null && message.Name.StartsWith(LatePrefix, StringComparison.Ordinal);
 
+    public static Settlement SettlementOf(CallReply reply) =>
+        new() { Answer = AnswerOf(reply), IsRefusedByErased = KeptLetters.IsRefusalOfErased(reply) };
+
     /// <summary>It decides replicated state, so its text cannot change.</summary>
     public static ServiceAnswer AnswerOf(CallReply reply) => reply switch
     {
@@ -112,7 +115,8 @@ internal static class Questions
             item.Call.AnswerToken = 0;
             DeadLetters.Add(tables, entity, item, end, context.Time);
         }
-        else if (end.Answer is { } reply && item.AfterErasure == 0 && context.MachineVersion >= EntityRequests.KeptStateVersion)
+        else if (end.Answer is { } reply && item is { AfterErasure: 0 } or { OutlastsErasure: true }
+            && context.MachineVersion >= EntityRequests.KeptStateVersion)
         {
             reply.Entity = AskedBy(item);
             Message request = item.Call.Message;
@@ -156,6 +160,7 @@ internal static class Questions
             gather.Doubts = HeadStart.Combine(gather.Doubts, HeadStart.InDoubt(doubt, HeadStart.LengthOf(headStart)));
         }
 
+        gather.Item.OutlastsErasure |= question.OutlastsErasure;
         gather.ReplyBytes += part.Answer.Body.Length;
         tables.Put([.. key, .. StreamKeys.Number(question.GatherPlace)], part);
         if (--gather.Missing > 0)

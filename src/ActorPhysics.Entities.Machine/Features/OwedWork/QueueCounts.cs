@@ -77,6 +77,14 @@ internal sealed class QueueCounts(EntityTables tables)
         }
     }
 
+    /// <param name="change">1 for a dead letter that was added, and -1 for one that has left.</param>
+    public void CountDead(OwedItem letter, int change)
+    {
+        QueueRow queue = Change(letter.Queue);
+        queue.Dead += change;
+        queue.OfErased += KeptLetters.IsOne(letter) ? change : 0;
+    }
+
     public void Clear()
     {
         foreach (QueueRow queue in _queues.Rows)

@@ -77,6 +77,7 @@ internal static class Sends
             HeadStartMs = headStartMs,
             FirstRun = firstRun,
             AfterErasure = send.AfterErasure,
+            OutlastsErasure = send.OutlastsErasure,
         };
 
     public static void EndOverdueCalls(EntityTables tables, in ApplyContext context, int limit)
@@ -112,6 +113,7 @@ internal static class Sends
             Tombstones.NoteRemoval(tables, context);
         }
 
+        KeptLetters.NoteEnd(context, item, end);
         HeldAnswers.ContinueAfter(tables, context, item);
         CallEndsFeature.Note(tables, context, entity, item);
         if (Questions.IsQuestion(item))
@@ -176,6 +178,7 @@ internal static class Sends
             HeadStartMs = HeadStart.Of(tables, item, context.Time),
             FirstRun = item.FirstRun,
             AfterErasure = ErasedWork.MarkOf(tables, entity, item),
+            OutlastsErasure = item.OutlastsErasure,
         };
 
     private static OwedItem UnrecordedItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>

@@ -48,7 +48,7 @@ internal static class SettleCommand
 
             if (head.Number == handled.Number && head.Call.Key == write.Key && OwedQueues.IsOfEntities(head.Queue))
             {
-                var end = new Settlement { Answer = Questions.IsQuestion(head) ? Questions.AnswerOf(outcome.Reply) : null };
+                Settlement end = Questions.IsQuestion(head) ? Questions.SettlementOf(outcome.Reply) : new Settlement();
                 Apply(write.Tables, write.Context, handled.Lane.Span, lane, end);
             }
         }

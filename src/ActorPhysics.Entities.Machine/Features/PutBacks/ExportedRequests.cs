@@ -164,6 +164,7 @@ internal static class ExportedRequests
         send.Deadline = item.Deadline;
         send.IsUnordered = item.IsUnordered;
         send.LimitKey = item.LimitKey;
+        send.OutlastsErasure = item.OutlastsErasure;
         return new AwaitedWork
         {
             Id = item.Id,

@@ -59,13 +59,26 @@ internal static class SkippedPeriods
     /// <summary>Those of a timer that an outcome sets, beside the ones that the row of its name has.</summary>
     public static TimeRange? OfSetting(in EntityWrite write, Outcome outcome, TimerRow timer, OutcomeIds ids)
     {
-        if (outcome.Origin is { TimerToken: not 0 } firing && firing.Timer == timer.Name)
+        if (IsFiringOf(outcome, timer.Name))
         {
             return ids.Skipped;
         }
 
-        bool isRepeated = HeadStart.LengthOf(ids.HeadStartMs) > 0 || ids.FirstRun is not null;
-        return isRepeated ? OfRepeatedSetting(write, timer, ids) : OfReplaced(write, timer.Name);
+        TimeRange? own = IsRepeated(ids) ? OfRepeatedSetting(write, timer, ids) : OfReplaced(write, timer.Name);
+        return Join(own, CancelledTimers.Take(write, timer.Name));
+    }
+
+    /// <summary>Call before an outcome cancels the timer.</summary>
+    public static void NoteCancellation(in EntityWrite write, Outcome outcome, string name, OutcomeIds? ids)
+    {
+        if (write.Tables.Catalog is { RestoredClock: 0, HasPutBacks: false } || outcome.Timers.Any(each => IsRenewal(outcome, each, name)))
+        {
+            return;
+        }
+
+        TimeRange? skipped = TimerRows.Find(write.Tables, write.Entity, name) is { } former ? Before(write.Tables, write.Entity, former) : null;
+        TimeRange? overdue = ids is not null && IsRepeated(ids) ? null : OfReplaced(write, name);
+        CancelledTimers.Keep(write, name, IsFiringOf(outcome, name) ? ids?.Skipped ?? skipped : Join(skipped, overdue));
     }
 
     /// <summary>Call before the line's timers are set. The timers that stay may be too many to be changed, so their tokens tell.</summary>
@@ -118,12 +131,21 @@ internal static class SkippedPeriods
         PutBackRow row = PutBacksFeature.Find(write.Tables, write.Entity) ?? new PutBackRow();
         row.ClearDoubtedRoot();
         row.KeptTimers.Clear();
+        row.CancelledPeriods.Clear();
         row.ConfirmedAt = write.Tables.Tick(write.Context.Time);
         PutBacksFeature.Save(write.Tables, write.Entity, row);
     }
 
     public static TimeRange? Join(TimeRange? one, TimeRange? other) =>
         one is null || other is null ? one ?? other : Between(Math.Min(one.From, other.From), Math.Max(one.To, other.To));
+
+    private static bool IsFiringOf(Outcome outcome, string timer) => outcome.Origin is { TimerToken: not 0 } firing && firing.Timer == timer;
+
+    /// <summary>A firing hands its periods to the timer that it sets in its own place.</summary>
+    private static bool IsRenewal(Outcome outcome, TimerRow timer, string name) =>
+        timer.Message is not null && timer.Name == name && IsFiringOf(outcome, name);
+
+    private static bool IsRepeated(OutcomeIds ids) => HeadStart.LengthOf(ids.HeadStartMs) > 0 || ids.FirstRun is not null;
 
     /// <summary>The first setting of a calendar timer has fired since its work first ran. Other timers repeat their firings.</summary>
     private static TimeRange? OfRepeatedSetting(in EntityWrite write, TimerRow timer, OutcomeIds ids)

@@ -69,6 +69,11 @@ internal sealed class TimersFeature : Feature
         for (int i = 0; i < outcome.Timers.Count; i++)
         {
             TimerRow timer = outcome.Timers[i];
+            if (timer.Message is null && write.Context.MachineVersion >= EntityRequests.KeptLettersVersion)
+            {
+                SkippedPeriods.NoteCancellation(write, outcome, timer.Name, ids);
+            }
+
             if (ids is not null && timer.Message is not null)
             {
                 ClockRepair.UseLogTime(timer, write.Context.Time);

@@ -30,7 +30,7 @@ public sealed class SkippedPeriodTests
         Assert.Contains("2 entities have a repeating timer", import.Errors, StringComparison.Ordinal);
         Assert.Contains(cluster.Transcript, line => line.Contains("Timers of 'meter' have skipped periods", StringComparison.Ordinal));
         Assert.Contains("""Request: {"number":1""", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
-        Assert.Contains("reads Now while it handles Poll", Assert.Single(cluster.Transcript, line => line.Contains("reads Now")));
+        Assert.Single(cluster.Transcript, line => line.Contains("reads Now while it handles Poll", StringComparison.Ordinal));
         Assert.Equal(3, _keys.Count);
         await cluster.SucceedsAsync("outbox", "requeue", "--all", "--force");
         await UntilPaidAsync(cluster, "billed", 1);

@@ -1,0 +1,50 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>
+/// The dead letters that keep their data although their entity is erased, because they may stand for a payment. Invariant: each counts as pending
+/// work of an erased entity, so no scrub calls the cluster clean. See docs/design/erasure.md.
+/// </summary>
+internal static class KeptLetters
+{
+    /// <summary>In the field for the failure of a refusal.</summary>
+    public const uint RefusedByErased = 3;
+
+    public const string Notice = " Its entity is erased, and it keeps its data until you requeue or drop it.";
+
+    public static bool IsOne(OwedItem letter) => letter is { OutlastsErasure: true, AfterErasure: not 0 };
+
+    /// <summary>A later erasure of the receiver may have removed the reason from its receipt.</summary>
+    public static bool IsRefusalOfErased(CallReply reply) =>
+        reply is { Kind: ReplyKind.Refused } and ({ Failure: RefusedByErased } or { IsErased: true });
+
+    /// <summary>Call before a message becomes a dead letter or gets its answer.</summary>
+    public static void NoteEnd(in ApplyContext context, OwedItem item, Settlement end) =>
+        item.OutlastsErasure |= end.IsRefusedByErased && context.MachineVersion >= EntityRequests.KeptLettersVersion;
+
+    /// <summary>Call when an operator requeues or drops the letter.</summary>
+    public static void NoteRemoval(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem letter)
+    {
+        if (letter.OutlastsErasure && ErasedWork.MarkOf(tables, entity, letter) != 0)
+        {
+            // A requeue knows no version.
+            Tombstones.NoteRemoval(tables, context with { MachineVersion = EntityRequests.KeptLettersVersion });
+        }
+    }
+
+    /// <summary>An entity that has gone on after its erasure gets its own letter as new work, since a marked one could change no state.</summary>
+    public static uint MarkOfRequeued(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem letter)
+    {
+        if (!letter.OutlastsErasure)
+        {
+            return 0;
+        }
+
+        bool isOwn = letter.Queue == OwedQueues.Messages && entity.SequenceEqual(letter.Call.Key.Span);
+        return isOwn && Tombstones.Find(tables, entity) is { Effects.GoesOn: true } ? 0 : ErasedWork.MarkOf(tables, entity, letter);
+    }
+}

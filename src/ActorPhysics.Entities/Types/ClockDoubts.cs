@@ -1,0 +1,157 @@
+using System.Text.Json;
+using ActorPhysics.Entities.Jobs;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Schedules;
+using ActorPhysics.Entities.Services;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>What today's time has done to repeated work.</summary>
+internal enum ClockEffect
+{
+    /// <summary>It has changed nothing that a key follows from, or that is unknown.</summary>
+    None,
+
+    /// <summary>A request of the first time is missing.</summary>
+    Omitted,
+
+    /// <summary>A request or timer is another one, and is marked as in doubt.</summary>
+    Changed,
+}
+
+/// <summary>
+/// Repeated work has the ids of its first time, but sees today's clock. This runs its handler at that first time too, and marks the requests and
+/// timers that the clock has changed. See docs/design/scheduler.md.
+/// </summary>
+internal static class ClockDoubts
+{
+    // A value that changes with each of two such steps is a time stamp, and names no period.
+    private static readonly TimeSpan StampStep = TimeSpan.FromSeconds(1);
+
+    /// <summary>Runs the handler on the same state with its clock moved, and stores nothing. The outcome is empty if the handler throws.</summary>
+    public delegate ValueTask<Outcome> ShiftedRun(TimeSpan shift);
+
+    /// <summary>Call if the handler has read the time.</summary>
+    public static async ValueTask<ClockEffect> MarkAsync(Outcome outcome, Message message, WorkSource source, EntityType type, ShiftedRun run)
+    {
+        if (source is not { FirstTime: { } firstTime, IsInDoubt: false } || firstTime >= source.NowMs || IsExempt(type, message))
+        {
+            return ClockEffect.None;
+        }
+
+        Dictionary<Identity, Work> present = WorkOf(outcome);
+        Dictionary<Identity, Work> first = WorkOf(await run(-TimeSpan.FromMilliseconds(source.NowMs - firstTime)).ConfigureAwait(false));
+        Dictionary<Identity, Work>[]? later = null;
+        ClockEffect effect = first.Keys.All(present.ContainsKey) ? ClockEffect.None : ClockEffect.Omitted;
+        foreach ((Identity identity, Work today) in present)
+        {
+            if (first.TryGetValue(identity, out Work? former) && (identity.Subject != "" || former.Body == today.Body))
+            {
+                continue;
+            }
+
+            if (former is not null)
+            {
+                later ??= [WorkOf(await run(StampStep).ConfigureAwait(false)), WorkOf(await run(2 * StampStep).ConfigureAwait(false))];
+                if (DiffersOnlyInStamps(former, today, later[0].GetValueOrDefault(identity), later[1].GetValueOrDefault(identity)))
+                {
+                    continue;
+                }
+            }
+
+            today.Mark();
+            effect = ClockEffect.Changed;
+        }
+
+        return effect;
+    }
+
+    /// <summary>The messages of jobs and schedules name their own causes.</summary>
+    private static bool IsExempt(EntityType type, Message message) =>
+        type.Name == ScheduleEntity.TypeName || type.State == typeof(JobState) || type.FindHandler(message.Name)?.MayRunTwice == true;
+
+    private static Dictionary<Identity, Work> WorkOf(Outcome outcome)
+    {
+        Dictionary<Identity, Work> work = [];
+        Dictionary<Identity, int> counts = [];
+        foreach (Send send in Sends.In(outcome).Where(IsRequest))
+        {
+            var kind = new Identity(Sends.LabelOf(send), send.Subject, Place: 0);
+            int place = counts[kind] = counts.GetValueOrDefault(kind) + 1;
+            ByteString body = send.HasDestination ? CallBodies.Of(send.Message) : send.Message.Json;
+            work[kind with { Place = place }] = new Work(body, () => KeyDoubts.Mark(send, KeyDoubt.Order));
+        }
+
+        foreach (TimerRow timer in outcome.Timers.Where(static timer => timer.Message is not null && !TimerDoubt.IsOfRuntime(timer.Name)))
+        {
+            work[new Identity(EffectIds.LabelOfTimer(timer.Name), Subject: "", Place: 0)] =
+                new Work(timer.Message.Json, () => KeyDoubts.Mark(timer, KeyDoubt.Order));
+        }
+
+        return work;
+    }
+
+    private static bool IsRequest(Send send) => !send.HasCancel && (send.Message.Name == StepSignal.Start || !StepSignal.IsName(send.Message.Name));
+
+    /// <param name="next">One step after today's.</param>
+    /// <param name="last">Two steps after it.</param>
+    private static bool DiffersOnlyInStamps(Work former, Work today, Work? next, Work? last)
+    {
+        if (next is null || last is null)
+        {
+            return false;
+        }
+
+        Dictionary<string, string>[] values = Array.ConvertAll([former, today, next, last], static each => ValuesIn(each.Body));
+        return values[0].Keys.Union(values[1].Keys, StringComparer.Ordinal).All(path => IsSame(0, path) || (!IsSame(1, path) && !IsSame(2, path)));
+
+        bool IsSame(int run, string path) => values[run].GetValueOrDefault(path) == values[run + 1].GetValueOrDefault(path);
+    }
+
+    /// <summary>The plain values of a body by their paths. A body that is no JSON is one value.</summary>
+    private static Dictionary<string, string> ValuesIn(ByteString body)
+    {
+        Dictionary<string, string> values = new(StringComparer.Ordinal);
+        try
+        {
+            using JsonDocument json = JsonDocument.Parse(body.Memory);
+            AddValues(json.RootElement, path: "", values);
+        }
+        catch (JsonException)
+        {
+            values[""] = body.ToBase64();
+        }
+
+        return values;
+    }
+
+    private static void AddValues(JsonElement element, string path, Dictionary<string, string> values)
+    {
+        if (element.ValueKind == JsonValueKind.Object)
+        {
+            foreach (JsonProperty member in element.EnumerateObject())
+            {
+                AddValues(member.Value, $"{path}\0{member.Name}", values);
+            }
+        }
+        else if (element.ValueKind == JsonValueKind.Array)
+        {
+            foreach ((int place, JsonElement item) in element.EnumerateArray().Index())
+            {
+                AddValues(item, $"{path}\0{place}", values);
+            }
+        }
+        else
+        {
+            values[path] = element.GetRawText();
+        }
+    }
+
+    /// <summary>What the id of a request or timer follows from, beside its cause.</summary>
+    private readonly record struct Identity(string Label, string Subject, int Place);
+
+    private sealed record Work(ByteString Body, Action Mark);
+}

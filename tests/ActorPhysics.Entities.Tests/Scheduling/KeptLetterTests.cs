@@ -1,0 +1,87 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>An erased entity refuses a payment, whose sender is erased too.</summary>
+public sealed class KeptLetterTests
+{
+    private const string Sender = "purse/anna";
+
+    private static readonly ByteString Payment = ByteString.CopyFromUtf8("""{"cents":70}""");
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_letter_keeps_its_data_and_counts_as_pending_until_it_is_delivered(bool erasesSenderFirst)
+    {
+        TestShard shard = Refuse(EntityRequests.KeptLettersVersion, erasesSenderFirst).Restart();
+        Assert.Equal(1, shard.Machine.Erasures.Pending);
+        Assert.Equal(Payment.ToByteArray(), Assert.Single(shard.Machine.ReadDead()).Effect.Payload.ToArray());
+
+        Assert.Equal(1, shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        Attempt again = Assert.Single(shard.Plan());
+        Assert.Equal((Payment, 1), (again.Item.Call.Message.Json, shard.Machine.Erasures.Pending));
+
+        shard.Handle(again);
+        Assert.Empty(shard.Plan());
+        Assert.Equal(0, shard.Machine.Erasures.Pending);
+    }
+
+    [Fact]
+    public void A_drop_has_the_nodes_scrub_again()
+    {
+        TestShard shard = Refuse(EntityRequests.KeptLettersVersion, erasesSenderFirst: true);
+        shard.Wait(1000);
+
+        shard.ChangeDead(DeadLetterAction.Drop);
+
+        Assert.Equal((0, shard.Now), (shard.Machine.Erasures.Pending, shard.Machine.Tables.Catalog.RemovedAt));
+    }
+
+    [Fact]
+    public void A_log_of_version_22_removes_the_data()
+    {
+        TestShard shard = Refuse(EntityRequests.SkippedPeriodsVersion, erasesSenderFirst: true);
+
+        Assert.Empty(Assert.Single(OwedListing.ReadAll(shard.Machine.Tables)).Call.Message.Json);
+        Assert.Equal(0, shard.Machine.Erasures.Pending);
+    }
+
+    [Fact]
+    public void A_declared_message_needs_version_23_and_goes_out_without_its_mark_before_that()
+    {
+        var outcome = TestShard.Sending(new Send(TestShard.Message("purse/ben")) { OutlastsErasure = true });
+        var command = new EntityRequest { Commit = new Commit { Outcomes = { outcome } } };
+        Assert.Equal(EntityRequests.KeptLettersVersion, EntityRequests.VersionOf(command));
+
+        outcome.FitTo(EntityRequests.SkippedPeriodsVersion, ByteString.Empty);
+
+        Assert.Equal(1, EntityRequests.VersionOf(command));
+    }
+
+    private static TestShard Refuse(int version, bool erasesSenderFirst)
+    {
+        var shard = new TestShard(version);
+        shard.Commit(Sender, TestShard.Sending(new Send(TestShard.Message("purse/ben")) { Message = { Json = Payment } }));
+        if (erasesSenderFirst)
+        {
+            shard.Commit(Sender, new Outcome { Deleted = true, Erases = true });
+        }
+
+        Attempt attempt = Assert.Single(shard.Plan());
+        shard.End(attempt, EntityDeliverer.ResultOf(attempt, new CallReply { Kind = ReplyKind.Refused, Failure = KeptLetters.RefusedByErased }));
+        Assert.Empty(shard.Plan());
+        if (!erasesSenderFirst)
+        {
+            shard.Commit(Sender, new Outcome { Deleted = true, Erases = true });
+        }
+
+        return shard;
+    }
+}
