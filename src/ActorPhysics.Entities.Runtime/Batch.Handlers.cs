@@ -19,10 +19,15 @@ internal sealed partial class Batch
     private async ValueTask CheckClockAsync(Outcome outcome, Handling handling)
     {
         Message message = _running.Call.Call.Message;
-        WorkSource source = handling.Services.Source;
-        ClockEffect effect = await ClockDoubts.MarkAsync(outcome, message, source, handling.Type, shift => RunShiftedAsync(handling, shift))
-            .ConfigureAwait(false);
-        runtime.Types.SubjectWarnings.CheckClock(outcome, handling.Type, message.Name, effect, handling.Services.Flows.Logger);
+        (EntityType known, _, HandlerServices services, _) = handling;
+        if (_running.Flow.HasReadTime)
+        {
+            ClockEffect effect = await ClockDoubts.MarkAsync(outcome, message, services.Source, known, shift => RunShiftedAsync(handling, shift))
+                .ConfigureAwait(false);
+            runtime.Types.ClockWarnings.Check(outcome, known, message.Name, effect, services.Flows.Logger);
+        }
+
+        runtime.Types.ClockWarnings.CheckOtherClocks(outcome, known, message.Name, UnwatchedClocks.MayBeReadBy, services.Flows.Logger);
     }
 
     /// <inheritdoc cref="ClockDoubts.ShiftedRun"/>

@@ -243,7 +243,7 @@ internal sealed partial class Batch(
 
             if (call.IsDelivery)
             {
-                if (source.MayRepeat && services.Flow.HasReadTime)
+                if (source.MayRepeat)
                 {
                     await CheckClockAsync(outcome, handling).ConfigureAwait(false);
                 }

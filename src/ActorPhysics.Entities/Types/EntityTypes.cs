@@ -26,6 +26,8 @@ internal sealed class EntityTypes
 
     public SubjectWarnings SubjectWarnings { get; } = new();
 
+    public ClockWarnings ClockWarnings { get; } = new();
+
     /// <summary>In a unit test, the receivers of messages need no registration.</summary>
     public bool AddsOnDemand { get; init; }
 

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Entities.Jobs;
-using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
@@ -13,7 +11,6 @@ internal sealed partial class SubjectWarnings
     private readonly ConcurrentDictionary<(string Type, string Request), bool> _logged = [];
     private readonly ConcurrentDictionary<(string Type, string Request), bool> _loggedLoops = [];
     private readonly ConcurrentDictionary<string, bool> _loggedSkips = [];
-    private readonly ConcurrentDictionary<(string Type, string Message, ClockEffect Effect), bool> _loggedClocks = [];
 
     /// <param name="outcome">Of a timer or a message, which a restore may repeat.</param>
     public void Check(Outcome outcome, EntityType type, ILogger? logger)
@@ -36,27 +33,6 @@ internal sealed partial class SubjectWarnings
                 KeysFollowOrder(logger, type.Name, call.Destination, call.Message.Name);
             }
         }
-    }
-
-    /// <summary>Call for repeated work whose handler has read the time. Nothing tells whether a later handler names its work after that.</summary>
-    public void CheckClock(Outcome outcome, EntityType type, string message, ClockEffect effect, ILogger? logger)
-    {
-        // The messages of jobs and schedules name their own causes.
-        bool hasRequests = outcome.Sends.Any(static send =>
-            send.HasDestination || (send is { HasEntity: true, Cause.IsEmpty: true, Firing: null } && !JobMessages.IsContinuation(send.Message)));
-        if ((effect == ClockEffect.None && !hasRequests) || type.Name == ScheduleEntity.TypeName || logger is null
-            || !_loggedClocks.TryAdd((type.Name, message, effect), true))
-        {
-            return;
-        }
-
-        Action<ILogger, string, string> warn = effect switch
-        {
-            ClockEffect.Changed => RequestsFollowClock,
-            ClockEffect.Omitted => ClockOmitsRequests,
-            _ => KeysIgnoreClock,
-        };
-        warn(logger, type.Name, message);
     }
 
     /// <param name="round">The cause of a step that a process runs in a loop, and that requests can bring about before its delay.</param>
@@ -95,22 +71,4 @@ internal sealed partial class SubjectWarnings
             + "held as dead letters. Check these entities' states, and run 'actorphysics entities confirm'. If that work may be done twice "
             + "without harm, put [MaySkipPeriods] on the timer's message")]
     private static partial void KeysFollowPeriods(ILogger logger, string type);
-
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "'{Type}' handles {Message} again after a restore or put-back, and Now makes its requests other ones than the first time. "
-            + "The calls that follow from it are held as dead letters. Put the period into the message, or let the requests implement IHasSubject")]
-    private static partial void RequestsFollowClock(ILogger logger, string type, string message);
-
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "'{Type}' handles {Message} again after a restore or put-back, and Now makes it leave out a request or timer of the first "
-            + "time. Its state lacks that work, so compare it with the providers' records")]
-    private static partial void ClockOmitsRequests(ILogger logger, string type, string message);
-
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "'{Type}' reads Now while it handles {Message} again after a restore or put-back. Its own requests have the right idempotency "
-            + "keys. If a later handler names a request after that time, compare it with the provider's records")]
-    private static partial void KeysIgnoreClock(ILogger logger, string type, string message);
 }

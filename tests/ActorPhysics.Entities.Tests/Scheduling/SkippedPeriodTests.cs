@@ -225,13 +225,23 @@ public sealed class SkippedPeriodTests : LostHoursHarness
         Assert.Equal([true, true, true, false], HoldsOf(shard));
     }
 
-    [Fact]
-    public async Task A_confirmation_covers_the_periods_of_a_cancelled_timer()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_confirmation_or_deletion_ends_the_periods_of_a_cancelled_timer(bool confirms)
     {
         TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
         await CallAsync(shard, new Stop(Next: null));
 
-        Confirm(shard);
+        if (confirms)
+        {
+            Confirm(shard);
+        }
+        else
+        {
+            shard.Commit(Loan, new Outcome { Deleted = true });
+        }
+
         await CallAsync(shard, new Terms(Kind.Periodic));
         await RunHoursAsync(shard, 1);
 

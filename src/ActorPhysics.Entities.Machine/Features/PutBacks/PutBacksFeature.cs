@@ -128,6 +128,7 @@ internal sealed class PutBacksFeature : Feature
         if (Find(write.Tables, write.Entity) is { } row)
         {
             Begin(write.Tables, write.Entity, row, token: 0);
+            row.CancelledPeriods.Clear();
             Save(write.Tables, write.Entity, row);
         }
     }

@@ -5,7 +5,8 @@ using ActorPhysics.Entities;
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
 /// <param name="Name">Says which piece of work this is, in the application's terms.</param>
-public sealed record Charge(string Name) : IRequest<string>;
+/// <param name="At">A time stamp, which must neither change the key of repeated work nor have it held.</param>
+public sealed record Charge(string Name, DateTimeOffset? At = null) : IRequest<string>;
 
 public sealed record Announce(string Charge);
 

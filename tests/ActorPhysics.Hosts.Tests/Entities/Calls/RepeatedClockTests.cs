@@ -41,6 +41,19 @@ public sealed class RepeatedClockTests
         Assert.Single(cluster.Transcript, line => line.Contains("Now makes its requests other ones", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_handler_that_reads_another_clock_is_reported()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        JsonObject[] lines = await BackUpAsync(cluster, ("careless", new BillCarelessly()), ("careful", new BillOnce(Reading.Stamp)));
+        await UntilAsync(() => _charges.Count == 2);
+
+        await ImportAsync(cluster, lines);
+
+        await UntilAsync(() => _charges.Count == 4);
+        Assert.Contains("handles CarelessDue", Assert.Single(cluster.Transcript, line => line.Contains("may read another clock")));
+    }
+
     [Theory]
     [InlineData(Host.Standalone, true)]
     [InlineData(Host.Akka, false)]
@@ -111,6 +124,10 @@ public sealed class RepeatedClockTests
 
     internal sealed record Due(Reading Reading);
 
+    internal sealed record BillCarelessly;
+
+    internal sealed record CarelessDue;
+
     internal sealed record StartTicking;
 
     internal sealed record StartPolling;
@@ -162,6 +179,10 @@ public sealed class RepeatedClockTests
                 _ => Now.Year > LongAgo.Year ? new Bill("checked") : throw new InvalidOperationException("It is too early."),
             });
         }
+
+        public void Handle(BillCarelessly _) => SetTimerAt("bill", LongAgo, new CarelessDue());
+
+        public void Handle(CarelessDue _) => Call("cards", new Bill($"careless {DateTime.UtcNow.Year}"));
 
         public void Handle(StartTicking _) => SetTimer("tick", TimeSpan.Zero, new Tick(), Period);
 

@@ -42,7 +42,7 @@ public sealed class Booking : Process<BookingState>
 
     private Step Collect() => CallAll(
         Provider.Transfers,
-        Parts.Take(Terms.Calls).Select(name => new Charge(name)),
+        Parts.Take(Terms.Calls).Select(name => new Charge(name, Now)),
         then: Collected,
         atOnce: 2,
         options: new CallOptions { LimitKey = Terms.Tenant });
@@ -70,7 +70,8 @@ public sealed class PartState : ProcessState;
 
 public sealed class Part : Process<PartState>
 {
-    private Step Start(PayPart part) => Call(Provider.Transfers, new Charge(part.Name), then: Paid, new CallOptions { LimitKey = part.Tenant });
+    private Step Start(PayPart part) =>
+        Call(Provider.Transfers, new Charge(part.Name, Now), then: Paid, new CallOptions { LimitKey = part.Tenant });
 
     private Step Paid(Answer<Charge, string> answer) => EndWith(Book.Of(answer).Charge);
 }

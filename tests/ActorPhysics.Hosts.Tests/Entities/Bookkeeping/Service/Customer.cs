@@ -52,7 +52,7 @@ public sealed partial class Customer : Entity<CustomerState>
         if (State.IsActive)
         {
             State.Bills++;
-            Call(Provider.Cards, new Charge($"{bill.Run}/{Id}"));
+            Call(Provider.Cards, new Charge($"{bill.Run}/{Id}", Now));
         }
     }
 

@@ -65,7 +65,7 @@ public sealed class Invoice<TBuild> : Process<InvoiceState>
         return GoTo(Collect);
     }
 
-    private Step Collect() => Call(Provider.Cards, new Charge(Instalment), then: Collected);
+    private Step Collect() => Call(Provider.Cards, new Charge(Instalment, Now), then: Collected);
 
     private Step Collected(Answer<Charge, string> answer)
     {

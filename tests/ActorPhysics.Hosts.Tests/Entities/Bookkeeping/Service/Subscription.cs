@@ -30,7 +30,7 @@ public sealed class Subscription<TBuild> : Entity<SubscriptionState>
         }
 
         State.Unpaid.Add(name);
-        Call(Provider.Cards, new Charge(name));
+        Call(Provider.Cards, new Charge(name, Now));
         PlanRenewalAfter(renew.Number, renew.Terms);
     }
 
