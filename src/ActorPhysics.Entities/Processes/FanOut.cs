@@ -20,6 +20,8 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
     // What one commit sends, unless a single item is larger.
     private const int BatchBytes = 64 * 1024;
 
+    private const string RequestsPrefix = "request ";
+
     public FanOutRow Row => row;
 
     /// <summary>Whether this commit has begun it, so that its list is not stored yet.</summary>
@@ -46,6 +48,14 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
     private string OwnAnswersPrefix => $"{StepItems.AnswersPrefix}{row.Tag:x16} ";
 
     public static string KeyOfLeft(ulong tag) => $"left {tag:x16}";
+
+    /// <summary>The requests of the fan-outs that an outcome begins, each with the item that stores it.</summary>
+    public static IEnumerable<(Item Item, Send Request)> RequestsStoredBy(Outcome outcome) =>
+        from edits in outcome.Collections
+        where edits.Name == StepItems.Requests
+        from item in edits.Items
+        where !item.Value.IsEmpty && item.Key.ToStringUtf8().StartsWith(RequestsPrefix, StringComparison.Ordinal)
+        select (item, StepMap.Decode(item, Send.Parser));
 
     public RunningItem? Find(ulong tag) => row.Running.FirstOrDefault(item => item.Tag == tag);
 
@@ -212,7 +222,7 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
         row.Held--;
     }
 
-    private string KeyOfRequest(int index) => $"request {row.Tag:x16} {index:D7}";
+    private string KeyOfRequest(int index) => $"{RequestsPrefix}{row.Tag:x16} {index:D7}";
 
     private string KeyOfAnswer(int index) => $"{OwnAnswersPrefix}{index:D7}";
 

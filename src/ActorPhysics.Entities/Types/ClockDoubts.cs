@@ -79,10 +79,12 @@ internal static class ClockDoubts
         Dictionary<Identity, int> counts = [];
         foreach (Send send in Sends.In(outcome).Where(IsRequest))
         {
-            var kind = new Identity(Sends.LabelOf(send), send.Subject, Place: 0);
-            int place = counts[kind] = counts.GetValueOrDefault(kind) + 1;
-            ByteString body = send.HasDestination ? CallBodies.Of(send.Message) : send.Message.Json;
-            work[kind with { Place = place }] = new Work(body, () => KeyDoubts.Mark(send, KeyDoubt.Order));
+            Add(Sends.LabelOf(send), send, () => KeyDoubts.Mark(send, KeyDoubt.Order));
+        }
+
+        foreach ((Item item, Send send) in FanOut.RequestsStoredBy(outcome))
+        {
+            Add($"stored {Sends.LabelOf(send)}", send, () => MarkStored(item, send));
         }
 
         foreach (TimerRow timer in outcome.Timers.Where(static timer => timer.Message is not null && !TimerDoubt.IsOfRuntime(timer.Name)))
@@ -92,6 +94,27 @@ internal static class ClockDoubts
         }
 
         return work;
+
+        void Add(string label, Send send, Action mark)
+        {
+            var kind = new Identity(label, send.Subject, Place: 0);
+            int place = counts[kind] = counts.GetValueOrDefault(kind) + 1;
+            work[kind with { Place = place }] = new Work(BodyOf(send), mark);
+        }
+    }
+
+    private static ByteString BodyOf(Send send) => send switch
+    {
+        { HasDestination: true } => CallBodies.Of(send.Message),
+        { Message: { Name: StepSignal.Start, Parts: [var request] } } => request.Json,
+        _ => send.Message.Json,
+    };
+
+    /// <summary>A later commit starts the request, whose cause may be in no doubt.</summary>
+    private static void MarkStored(Item item, Send send)
+    {
+        KeyDoubts.Mark(send, KeyDoubt.Order);
+        item.Value = StepItems.Encode(send);
     }
 
     private static bool IsRequest(Send send) => !send.HasCancel && (send.Message.Name == StepSignal.Start || !StepSignal.IsName(send.Message.Name));

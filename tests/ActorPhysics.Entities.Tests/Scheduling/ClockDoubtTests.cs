@@ -1,6 +1,9 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.HourlyLoan;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
@@ -104,6 +107,41 @@ public sealed class ClockDoubtTests : LostHoursHarness
         Assert.Equal([byHour, byHour, byHour, false], HoldsOf(shard));
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_later_item_of_a_fan_out_is_held_only_if_the_hour_names_it(bool hasChildren, bool byHour)
+    {
+        Build = BuildOf(typeof(Batches));
+        Build.Add(typeof(Collector), "collector");
+        TestShard shard = await GoBackAsync(new BeginBatch(hasChildren, byHour), Return.Restore, hours: 3);
+        await RunAsync(shard, 1);
+        Assert.Equal([false], HoldsOf(shard));
+
+        shard.Paused = PausedQueues.None;
+        var paid = new Settlement { Answer = new ServiceAnswer { Body = ByteString.CopyFromUtf8("\"paid\"") } };
+        shard.End(Assert.Single(shard.Plan()), AttemptResult.Done() with { Settlement = paid });
+        await RunAsync(shard, 1);
+
+        Assert.Equal([byHour], HoldsOf(shard));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_child_is_in_doubt_only_if_the_hour_names_its_request(bool byHour)
+    {
+        Build = BuildOf(typeof(Batches));
+        Build.Add(typeof(Collector), "collector");
+        TestShard shard = await GoBackAsync(new BeginBatch(HasChildren: true, byHour, AtOnce: 2), Return.Restore, hours: 3);
+
+        await RunAsync(shard, 1);
+
+        Assert.Equal([false, byHour], HoldsOf(shard).Order());
+    }
+
     private static long HourOf(DateTimeOffset time) => time.ToUnixTimeSeconds() / 3600;
 
     public sealed record Begin(Use Use);
@@ -112,6 +150,8 @@ public sealed class ClockDoubtTests : LostHoursHarness
 
     [MaySkipPeriods]
     public sealed record DeclaredTick;
+
+    public sealed record BeginBatch(bool HasChildren, bool ByHour, int AtOnce = 1);
 
     public sealed record Pay(long Number);
 
@@ -159,6 +199,42 @@ public sealed class ClockDoubtTests : LostHoursHarness
         public void Handle(Answer<NamedToll, string> _) => State.Paid++;
 
         private long NextHour(Use use) => use == Use.HourInNextTimer ? HourOf(Now) + 1 : 0;
+    }
+
+    public sealed class BatchesState : ProcessState
+    {
+        public BeginBatch Terms { get; set; } = new(HasChildren: false, ByHour: false);
+    }
+
+    /// <summary>Makes two requests after an hour, of which only the second may be named after the hour.</summary>
+    public sealed class Batches : Process<BatchesState>
+    {
+        public void Handle(BeginBatch begin)
+        {
+            State.Terms = begin;
+            MoveTo(Wait);
+        }
+
+        private Step Wait() => After(TimeSpan.FromHours(1), then: Bill);
+
+        private Step Bill()
+        {
+            Toll[] tolls = [new(1, Now), new(State.Terms.ByHour ? HourOf(Now) : 2, Now)];
+            return State.Terms.HasChildren
+                ? RunAll<Collector>(tolls, then: Billed, atOnce: State.Terms.AtOnce)
+                : CallAll("cards", tolls, then: Billed, atOnce: State.Terms.AtOnce);
+        }
+
+        private Step Billed(Answers<Toll, string> _) => End();
+    }
+
+    public sealed class CollectorState : ProcessState;
+
+    public sealed class Collector : Process<CollectorState>
+    {
+        private Step Start(Toll toll) => Call("cards", toll, then: Paid);
+
+        private Step Paid(Answer<Toll, string> answer) => EndWith(answer.Reply);
     }
 
     public sealed class RoundsState : ProcessState

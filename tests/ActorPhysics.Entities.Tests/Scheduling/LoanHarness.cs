@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
@@ -65,8 +66,16 @@ public abstract class LoanHarness
         EntityMarks marks = MarksOf(shard, call.Key, origin);
         WorkSource source = marks.SourceOf(origin, shard.State.MachineVersion, shard.Now) with { Firing = id };
         WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
-        var services = new HandlerServices(Application: null, TimeProvider.System) { Source = source, WaitEnds = ends, Flows = new FlowHost(Log) };
+        var services = new HandlerServices(Application: null, TimeProvider.System)
+        {
+            Cause = origin.TimerToken == 0 ? HandlerCause.Message : HandlerCause.Timer,
+            Source = source,
+            WaitEnds = ends,
+            Flows = new FlowHost(Log),
+        };
         var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
+        EntityItems items = EntityItems.Of(row, read => Task.FromResult(ItemRows.Read(shard.Machine.Tables, call.Key.Span, read)));
+        var stored = new StoredState(row.State, Items: items);
         var flow = new Flow(services.Flows, call.Key);
         Outcome outcome = await RunInAsync(flow);
         if (flow.HasReadTime)
@@ -84,7 +93,7 @@ public abstract class LoanHarness
         Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
 
         async ValueTask<Outcome> RunInAsync(Flow each) =>
-            (await type.RunAsync(type.IdOf(call.Key), new StoredState(row.State), call.Message, services with { Flow = each }, now: now)).Outcome;
+            (await type.RunAsync(type.IdOf(call.Key), stored, call.Message, services with { Flow = each }, now: now)).Outcome;
     }
 
     private static EntityMarks MarksOf(TestShard shard, ByteString entity, Origin origin)
