@@ -118,8 +118,12 @@ internal static class EntityCommands
         }
 
         // The reason may quote data that has been erased.
-        reason = reason.Length == 0 || Tombstones.Find(tables, key.Span) is not null ? DeadLetters.UnknownReason : reason;
-        Receipts.Record(tables, key.Span, row, message, new CallReply { Kind = ReplyKind.Refused, Reason = reason }, context);
+        bool isErased = Tombstones.Find(tables, key.Span) is not null;
+        var refusal = new CallReply { Kind = ReplyKind.Refused, Reason = reason.Length == 0 || isErased ? DeadLetters.UnknownReason : reason };
+
+        // A later leader of the sender has only this receipt.
+        refusal.Failure = isErased && context.MachineVersion >= EntityRequests.KeptLettersVersion ? KeptLetters.RefusedByErased : 0;
+        Receipts.Record(tables, key.Span, row, message, refusal, context);
         return Verdict.Done;
     }
 

@@ -43,7 +43,7 @@ internal static class LateMessages
             return null;
         }
 
-        return call.Message.Parts.Append(call.Message).Any(each => each.Answer is { HasBody: false, IsCancelled: false })
+        return TellsOfFailure(call.Message)
             ? throw new RefusedException("A request of the erased entity has failed.")
             : new Outcome { Reply = new CallReply { IsErased = true } };
     }
@@ -60,7 +60,7 @@ internal static class LateMessages
     public static Outcome OnlySendsOf(EntityCall call, Tombstone? erasure, Outcome outcome) => new()
     {
         Reply = MayBeMissed(call, erasure, outcome)
-            ? new CallReply { Kind = ReplyKind.Refused, Reason = "It is from before an erasure, and the state that was kept lacks its effect." }
+            ? new CallReply { Kind = ReplyKind.Refused, Reason = "It is from before an erasure, so its effect on the state was not kept." }
             : new CallReply { IsErased = true },
         Sends = { outcome.Sends.Select(send => new Send(send) { AfterErasure = ErasedWork.Unanswered }) },
     };
@@ -94,14 +94,15 @@ internal static class LateMessages
         }
     }
 
-    /// <summary>Tells the sender that the receiver's erasure may have caused a refusal, so that its own erasure spares the letter.</summary>
+    /// <summary>Tells the sender that the receiver's erasure may have caused a failure, so that its own erasure spares the letter.</summary>
     /// <param name="exists">Whether the handler has found an entity.</param>
     public static CallReply NoteErasureIn(CallReply reply, EntityCall call, Tombstone? erasure, bool exists)
     {
-        if (reply is { Kind: ReplyKind.Refused, Failure: 0 } && erasure is not null && call.Queued is { Number: 0 } queued
+        if (erasure is not null && call.Queued is { Number: 0 } queued
             && (!exists || queued.Since < erasure.Time || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin))))
         {
-            reply.Failure = KeptLetters.RefusedByErased;
+            reply.IsErased = reply.Kind == ReplyKind.Failed;
+            reply.Failure = reply is { Kind: ReplyKind.Refused, Failure: 0 } ? KeptLetters.RefusedByErased : reply.Failure;
         }
 
         return reply;
@@ -110,13 +111,17 @@ internal static class LateMessages
     /// <summary>The former cluster may have sent it before the erasure. A requeue is an operator's decision to deliver it all the same.</summary>
     private static bool IsSentAgainByRestore(Origin origin) => origin.HeadStartMs > 0 && !origin.Receipt.Span.Contains((byte)'#');
 
+    private static bool TellsOfFailure(Message message) =>
+        message.Parts.Append(message).Any(static each => each.Answer is { HasBody: false, IsCancelled: false });
+
     private static bool Stores(Outcome outcome) =>
         outcome.HasState || outcome.Events.Count + outcome.Collections.Count > 0 || outcome.Timers.Any(timer => timer.Message is not null);
 
-    /// <summary>Whether an entity that goes on may lack something. A handler that only sends, such as a refund, has dealt with the message.</summary>
+    /// <summary>Whether a payment, or something that a kept state needs, may be lost. A handler that only sends a refund has dealt with it.</summary>
     private static bool MayBeMissed(EntityCall call, Tombstone? erasure, Outcome outcome)
     {
-        if (erasure?.Effects is { GoesOn: true })
+        bool isFailedPayment = call.Queued.OutlastsErasure && TellsOfFailure(call.Message);
+        if (erasure?.Effects is { GoesOn: true } || isFailedPayment || (call.Queued.OutlastsErasure && Stores(outcome)))
         {
             bool hasActed = outcome.Erases || outcome.Sends.Count > 0;
             hasActed |= StepTags.IsCancellable(call.Message.StepTag) && StepTags.NeedsNoHandler(call.Message);

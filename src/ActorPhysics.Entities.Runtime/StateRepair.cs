@@ -84,6 +84,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
         }
 
+        if (Repair.StateClock != 0 && outcome.PutBack is not null && machineVersion >= EntityRequests.KeptLettersVersion)
+        {
+            outcome.PutBack = new PutBack(outcome.PutBack) { StateClock = Repair.StateClock };
+        }
+
         if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })
         {
             // A state alone also ends the wait of the entity's messages.

@@ -41,6 +41,7 @@ internal sealed class EntityExport(ByteString prefix)
             PastStates.WarnOfUnsettled(key);
         }
 
+        skipping.AdviseToPause();
         skipping.Warn();
         Console.Error.WriteLine($"{Count} entities exported");
         return hasAll;

@@ -75,6 +75,11 @@ internal sealed class EntityImport(EntityRepairer repairer)
                 Refuse(number, $"{line.Key.ToStringUtf8()}: {refusal}");
             }
 
+            if (repairer.IsDryRun)
+            {
+                _skipping.AdviseToPause();
+            }
+
             _skipping.Warn();
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
         }

@@ -26,13 +26,16 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     private const string LacksWorkMember = "lacksAwaited";
 
     private static readonly string[] Members =
-        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", LacksWorkMember, .. EntityContents.Members];
+        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", "clock", LacksWorkMember, .. EntityContents.Members];
 
     /// <summary>Null if the line has only a state.</summary>
     public PutBack? Contents { get; init; }
 
     /// <summary>The time of the backup in Unix milliseconds; 0 if the line has none.</summary>
     public ulong AsOf { get; init; }
+
+    /// <summary>The clock of the entity's shard in the backup; 0 if the line has none.</summary>
+    public ulong Clock { get; init; }
 
     /// <summary>If the entity had begun again after an erasure: the clock of that.</summary>
     public ulong AfterErasure { get; init; }
@@ -43,8 +46,8 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
 
     public static string Write(BackupEntity entity, LogTime asOf) =>
-        $"{Write(entity.Row)[..^1]},\"asOf\":\"{ArchiveTime.Text(asOf)}\"{EntityContents.Write(entity.Contents)}"
-        + (entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}");
+        $"{Write(entity.Row)[..^1]},\"asOf\":\"{ArchiveTime.Text(asOf)}\",\"clock\":\"{entity.Clock:x16}\""
+        + EntityContents.Write(entity.Contents) + (entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}");
 
     /// <param name="row">With its key.</param>
     public static string Write(EntityRow row)
@@ -86,6 +89,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             Contents = EntityContents.Read(json),
             LacksAwaited = json.TryGetProperty(LacksWorkMember, out _),
             AsOf = json.TryGetProperty("asOf", out JsonElement asOf) ? TimeOf(asOf) : 0,
+            Clock = json.TryGetProperty("clock", out _) ? ParseVersion(StringOf(json, "clock")) : 0,
             AfterErasure = json.TryGetProperty("afterErasure", out _) ? ParseVersion(StringOf(json, "afterErasure")) : 0,
         };
     }

@@ -112,6 +112,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     private Repair RepairOf(EntityLine line)
     {
         var repair = new Repair(options) { AsOf = line.Contents is null ? 0 : line.AsOf, AfterErasure = line.AfterErasure };
+        repair.StateClock = line.Contents is null ? 0 : line.Clock;
         if (!ignoresVersions)
         {
             repair.Version = line.Version;
@@ -126,6 +127,19 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     }
 
     private async Task<ByteString> SendAsync(EntityLine line, Repair repair, CancellationToken cancellation)
+    {
+        try
+        {
+            return await SendOnceAsync(line, repair, cancellation);
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && repair.StateClock != 0)
+        {
+            // A node of release 0.5.0 takes no clock.
+            return await SendOnceAsync(line, new Repair(repair) { StateClock = 0 }, cancellation);
+        }
+    }
+
+    private async Task<ByteString> SendOnceAsync(EntityLine line, Repair repair, CancellationToken cancellation)
     {
         var message = new Message { Name = Names.RepairMessage, Json = line.State };
         var call = new EntityCall { Key = line.Key, Origin = new Origin(), Message = message, Repair = repair };

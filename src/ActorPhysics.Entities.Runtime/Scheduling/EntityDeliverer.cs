@@ -107,6 +107,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 bool waits = reply.Failure == (uint)EntityFailure.SetAside || WaitsForBuild(item.Call, reply);
                 AttemptResult failed = waits ? AttemptResult.Postponed() : AttemptResult.Failed("");
                 failed.Settlement.Reason = DeadLetters.Describe(item, reply.Reason);
+                failed.Settlement.IsRefusedByErased = reply.IsErased;
                 return SentAt(failed, began);
         }
     }
@@ -166,7 +167,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             AnswerToken = item.Call.AnswerToken,
             Origin = attempt.ToOrigin(),
             Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
-                ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure }
+                ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure, OutlastsErasure = item.OutlastsErasure }
                 : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since },
         };
         call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;

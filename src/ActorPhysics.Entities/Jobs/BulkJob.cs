@@ -157,6 +157,9 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
             else
             {
                 Context.Send(GetType(), Id, new PassedOver<TMessage>(job.Message, id, start!));
+
+                // Its message has the same id each time, so the receiver ignores a second one.
+                Context.Outcome.Sends[^1].IsIdempotent = true;
             }
         }
 

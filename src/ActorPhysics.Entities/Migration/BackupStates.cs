@@ -10,7 +10,8 @@ namespace ActorPhysics.Entities.Migration;
 /// <param name="Row">With its key.</param>
 /// <param name="Contents">Its maps, lists and timers, and the requests whose answers it waits for.</param>
 /// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way or given up that the contents lack.</param>
-internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer);
+/// <param name="Clock">Of its shard in the backup.</param>
+internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer, ulong Clock);
 
 /// <summary>Reads stored entities from a backup, without the application's code.</summary>
 internal static class BackupStates
@@ -71,7 +72,7 @@ internal static class BackupStates
         }
 
         bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, headStarts, contents);
-        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter);
+        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter, tables.Clock);
     }
 
     private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, ExportedHeadStarts headStarts, Action<BackupEntity> onEntity)

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
@@ -28,9 +27,6 @@ internal enum ClockEffect
 /// </summary>
 internal static class ClockDoubts
 {
-    // A value that changes with each of two such steps is a time stamp, and names no period.
-    private static readonly TimeSpan StampStep = TimeSpan.FromSeconds(1);
-
     /// <summary>Runs the handler on the same state with its clock moved, and stores nothing. The outcome is empty if the handler throws.</summary>
     public delegate ValueTask<Outcome> ShiftedRun(TimeSpan shift);
 
@@ -55,8 +51,9 @@ internal static class ClockDoubts
 
             if (former is not null)
             {
-                later ??= [WorkOf(await run(StampStep).ConfigureAwait(false)), WorkOf(await run(2 * StampStep).ConfigureAwait(false))];
-                if (DiffersOnlyInStamps(former, today, later[0].GetValueOrDefault(identity), later[1].GetValueOrDefault(identity)))
+                later ??= await RunInStepsAsync(run).ConfigureAwait(false);
+                ByteString[] bodies = [.. later.Select(each => each.GetValueOrDefault(identity)?.Body).OfType<ByteString>()];
+                if (bodies is [var again, var next, var last] && TimeStamps.AreAllThatDiffers(former.Body, today.Body, again, next, last))
                 {
                     continue;
                 }
@@ -68,6 +65,13 @@ internal static class ClockDoubts
 
         return effect;
     }
+
+    private static async ValueTask<Dictionary<Identity, Work>[]> RunInStepsAsync(ShiftedRun run) =>
+    [
+        WorkOf(await run(TimeSpan.Zero).ConfigureAwait(false)),
+        WorkOf(await run(TimeStamps.Step).ConfigureAwait(false)),
+        WorkOf(await run(2 * TimeStamps.Step).ConfigureAwait(false)),
+    ];
 
     /// <summary>The messages of jobs and schedules name their own causes.</summary>
     private static bool IsExempt(EntityType type, Message message) =>
@@ -118,60 +122,6 @@ internal static class ClockDoubts
     }
 
     private static bool IsRequest(Send send) => !send.HasCancel && (send.Message.Name == StepSignal.Start || !StepSignal.IsName(send.Message.Name));
-
-    /// <param name="next">One step after today's.</param>
-    /// <param name="last">Two steps after it.</param>
-    private static bool DiffersOnlyInStamps(Work former, Work today, Work? next, Work? last)
-    {
-        if (next is null || last is null)
-        {
-            return false;
-        }
-
-        Dictionary<string, string>[] values = Array.ConvertAll([former, today, next, last], static each => ValuesIn(each.Body));
-        return values[0].Keys.Union(values[1].Keys, StringComparer.Ordinal).All(path => IsSame(0, path) || (!IsSame(1, path) && !IsSame(2, path)));
-
-        bool IsSame(int run, string path) => values[run].GetValueOrDefault(path) == values[run + 1].GetValueOrDefault(path);
-    }
-
-    /// <summary>The plain values of a body by their paths. A body that is no JSON is one value.</summary>
-    private static Dictionary<string, string> ValuesIn(ByteString body)
-    {
-        Dictionary<string, string> values = new(StringComparer.Ordinal);
-        try
-        {
-            using JsonDocument json = JsonDocument.Parse(body.Memory);
-            AddValues(json.RootElement, path: "", values);
-        }
-        catch (JsonException)
-        {
-            values[""] = body.ToBase64();
-        }
-
-        return values;
-    }
-
-    private static void AddValues(JsonElement element, string path, Dictionary<string, string> values)
-    {
-        if (element.ValueKind == JsonValueKind.Object)
-        {
-            foreach (JsonProperty member in element.EnumerateObject())
-            {
-                AddValues(member.Value, $"{path}\0{member.Name}", values);
-            }
-        }
-        else if (element.ValueKind == JsonValueKind.Array)
-        {
-            foreach ((int place, JsonElement item) in element.EnumerateArray().Index())
-            {
-                AddValues(item, $"{path}\0{place}", values);
-            }
-        }
-        else
-        {
-            values[path] = element.GetRawText();
-        }
-    }
 
     /// <summary>What the id of a request or timer follows from, beside its cause.</summary>
     private readonly record struct Identity(string Label, string Subject, int Place);

@@ -73,9 +73,9 @@ internal static class Outcomes
             RepeatedWork.RemoveFrom(outcome);
         }
 
-        if (machineVersion < EntityRequests.KeptLettersVersion && OutlastingSends.AreIn(outcome))
+        if (machineVersion < EntityRequests.KeptLettersVersion && LetterMarks.AreIn(outcome))
         {
-            OutlastingSends.RemoveMarksFrom(outcome);
+            LetterMarks.RemoveFrom(outcome);
         }
 
         CallBodies.FitTo(outcome, machineVersion);

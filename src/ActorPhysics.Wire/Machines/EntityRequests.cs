@@ -93,7 +93,7 @@ internal static class EntityRequests
     /// <summary>From this version on, a timer keeps the periods that a restore or put-back has made it skip.</summary>
     public const int SkippedPeriodsVersion = 22;
 
-    /// <summary>From this version on, a dead letter can keep its data through an erasure, and a cancelled timer leaves its skipped periods.</summary>
+    /// <summary>From this version on, a dead letter can keep its data through an erasure. docs/formats.md lists all that it adds.</summary>
     public const int KeptLettersVersion = 23;
 
     /// <summary>The name of the event that marks a put-back.</summary>
@@ -182,7 +182,7 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
-        if (OutlastingSends.AreIn(command))
+        if (LetterMarks.AreIn(command) || RepeatedWork.HasStateClock(command))
         {
             return KeptLettersVersion;
         }

@@ -47,6 +47,20 @@ internal static class RepeatedWork
         return HasSkippedPeriods(command.PutBackPage?.Timers) || HasSkippedPeriods(command.PutBackPage?.StagedTimers);
     }
 
+    /// <summary>Whether it needs <see cref="EntityRequests.KeptLettersVersion"/>.</summary>
+    public static bool HasStateClock(EntityRequest command)
+    {
+        for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
+        {
+            if (command.Commit.Outcomes[i].PutBack is { StateClock: not 0 })
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>The origin of a message as a shard of any version takes it.</summary>
     public static Origin? WithoutFirstRun(Origin? origin) => origin?.FirstRun is null ? origin : new Origin(origin) { FirstRun = null };
 

@@ -16,11 +16,15 @@ public sealed class ClockDoubtTests : LostHoursHarness
         /// <summary>The request has a time stamp beside its number.</summary>
         Stamp,
         StampInSeconds,
+        StampInText,
+        RandomValue,
         Deadline,
         DateBesideSubject,
         Declared,
 
         HourBesideStamp,
+        HourAndStampInText,
+        HourAndStampInWord,
         HourOfReceiver,
         HourInNextTimer,
         HourDecides,
@@ -63,6 +67,8 @@ public sealed class ClockDoubtTests : LostHoursHarness
     [InlineData(Use.Stamp, Return.Restore)]
     [InlineData(Use.Stamp, Return.PutBack)]
     [InlineData(Use.StampInSeconds, Return.Restore)]
+    [InlineData(Use.StampInText, Return.Restore)]
+    [InlineData(Use.RandomValue, Return.PutBack)]
     [InlineData(Use.Deadline, Return.Restore)]
     [InlineData(Use.DateBesideSubject, Return.PutBack)]
     [InlineData(Use.Declared, Return.Restore)]
@@ -79,6 +85,8 @@ public sealed class ClockDoubtTests : LostHoursHarness
 
     [Theory]
     [InlineData(Use.HourBesideStamp, true)]
+    [InlineData(Use.HourAndStampInText, true)]
+    [InlineData(Use.HourAndStampInWord, true)]
     [InlineData(Use.HourOfReceiver, true)]
     [InlineData(Use.HourInNextTimer, false)]
     [InlineData(Use.HourDecides, true)]
@@ -155,7 +163,7 @@ public sealed class ClockDoubtTests : LostHoursHarness
 
     public sealed record Pay(long Number);
 
-    public sealed record Toll(long Number, DateTimeOffset? At = null, long Seconds = 0) : IRequest<string>;
+    public sealed record Toll(long Number, DateTimeOffset? At = null, long Seconds = 0, string Text = "") : IRequest<string>;
 
     public sealed record NamedToll(long Number, long Hour) : IRequest<string>, IHasSubject
     {
@@ -180,6 +188,10 @@ public sealed class ClockDoubtTests : LostHoursHarness
             {
                 Use.Stamp => () => Call("cards", new Toll(number, Now)),
                 Use.StampInSeconds => () => Call("cards", new Toll(number, Seconds: Now.ToUnixTimeSeconds())),
+                Use.StampInText => () => Call("cards", new Toll(number, Text: $"Billed at {Now:O}, with thanks")),
+                Use.RandomValue => () => Call("cards", new Toll(number, Now, Text: $"req-{Guid.NewGuid()}")),
+                Use.HourAndStampInText => () => Call("cards", new Toll(0, Text: $"{HourOf(Now)} at {Now:O}")),
+                Use.HourAndStampInWord => () => Call("cards", new Toll(0, Text: $"hour-{HourOf(Now)}/{Now:O}")),
                 Use.Deadline => () => Call("cards", new Toll(number), new CallOptions { Deadline = Now.AddDays(1) }),
                 Use.DateBesideSubject => () => Call("cards", new NamedToll(number, HourOf(Now))),
                 Use.HourOfReceiver => () => Send<ClockReader>($"{HourOf(Now)}", new Pay(0)),

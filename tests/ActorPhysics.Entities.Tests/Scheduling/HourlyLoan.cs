@@ -74,6 +74,12 @@ public sealed class HourlyLoan : Entity<HourlyLoan.Books>
         }
     }
 
+    public void Handle(Rename rename)
+    {
+        SetTimer("renamed", TimeSpan.FromHours(1), new Due(rename.Terms), period: TimeSpan.FromHours(1));
+        CancelTimer("bill");
+    }
+
     public void Handle(Bill bill) => Call("cards", bill.HasSubject ? new Interest(bill.Number) : new Fee(bill.Number));
 
     public void Handle(Poll _) => Call("cards", new Fee(0));
@@ -92,6 +98,8 @@ public sealed class HourlyLoan : Entity<HourlyLoan.Books>
     }
 
     public sealed record Due(Terms Terms);
+
+    public sealed record Rename(Terms Terms);
 
     public sealed record Stop(Terms? Next);
 

@@ -34,6 +34,20 @@ public sealed class KeptLetterTests
     }
 
     [Fact]
+    public void A_leader_that_finds_only_the_closed_receipt_keeps_the_letter()
+    {
+        var shard = new TestShard(EntityRequests.KeptLettersVersion);
+        shard.Commit(Sender, TestShard.Sending(TestShard.Message("purse/ben")));
+        shard.Commit("purse/ben", new Outcome { Deleted = true, Erases = true });
+        Attempt attempt = Assert.Single(shard.Plan());
+
+        Assert.Equal(Verdict.Done, shard.Apply(attempt.ToClose("It is erased.")));
+
+        CallReply closed = Receipts.FirstReply(shard.Machine.Tables, "purse/ben"u8, new EntityRow(), attempt.ToOrigin(), out _)!;
+        Assert.True(EntityDeliverer.ResultOf(attempt, closed).Settlement.IsRefusedByErased);
+    }
+
+    [Fact]
     public void A_drop_has_the_nodes_scrub_again()
     {
         TestShard shard = Refuse(EntityRequests.KeptLettersVersion, erasesSenderFirst: true);

@@ -249,6 +249,17 @@ public sealed class SkippedPeriodTests : LostHoursHarness
     }
 
     [Fact]
+    public async Task A_repeating_timer_of_another_name_takes_over_the_periods_of_a_cancelled_one()
+    {
+        TestShard shard = await GoBackAsync(new Terms(Kind.Periodic), Return.Restore, hours: 3);
+
+        await CallAsync(shard, new Rename(new Terms(Kind.Periodic)));
+        await RunHoursAsync(shard, 4);
+
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
+    [Fact]
     public async Task The_periods_of_many_cancelled_timers_count_for_each()
     {
         TestShard shard = await OpenAsync(new Terms(Kind.Periodic));

@@ -149,6 +149,7 @@ internal static class DeadLetters
             HeldAs = former.HeldAs,
             Repeats = former.Repeats,
             OutlastsErasure = former.OutlastsErasure,
+            IsIdempotent = former.IsIdempotent,
             AfterErasure = KeptLetters.MarkOfRequeued(tables, entity, former),
             Since = OwedQueues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 

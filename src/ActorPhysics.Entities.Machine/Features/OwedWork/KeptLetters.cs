@@ -36,7 +36,7 @@ internal static class KeptLetters
         }
     }
 
-    /// <summary>An entity that has gone on after its erasure gets its own letter as new work, since a marked one could change no state.</summary>
+    /// <summary>An entity gets its own letter as new work, since a marked one could change no state.</summary>
     public static uint MarkOfRequeued(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem letter)
     {
         if (!letter.OutlastsErasure)
@@ -45,6 +45,6 @@ internal static class KeptLetters
         }
 
         bool isOwn = letter.Queue == OwedQueues.Messages && entity.SequenceEqual(letter.Call.Key.Span);
-        return isOwn && Tombstones.Find(tables, entity) is { Effects.GoesOn: true } ? 0 : ErasedWork.MarkOf(tables, entity, letter);
+        return isOwn ? 0 : ErasedWork.MarkOf(tables, entity, letter);
     }
 }

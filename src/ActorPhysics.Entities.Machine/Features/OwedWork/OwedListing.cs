@@ -129,7 +129,11 @@ internal static class OwedListing
             return letter;
         }
 
-        ReadOnlyMemory<byte> request = shown.Call.Message.Json.Memory;
+        // The answers to an AskAll have their requests as parts.
+        Message message = shown.Call.Message;
+        ReadOnlyMemory<byte> request = message.Parts.Count == 0
+            ? message.Json.Memory
+            : Encoding.UTF8.GetBytes($"[{string.Join(',', message.Parts.Select(static part => part.Json.ToStringUtf8()))}]");
         return letter with { Effect = letter.Effect with { Payload = request[..Math.Min(request.Length, MaxShownRequestBytes)] } };
     }
 

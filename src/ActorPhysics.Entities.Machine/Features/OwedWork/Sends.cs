@@ -78,6 +78,7 @@ internal static class Sends
             FirstRun = firstRun,
             AfterErasure = send.AfterErasure,
             OutlastsErasure = send.OutlastsErasure,
+            IsIdempotent = send.IsIdempotent,
         };
 
     public static void EndOverdueCalls(EntityTables tables, in ApplyContext context, int limit)

@@ -26,7 +26,7 @@ internal static class CancelledTimers
         }
         else if (kept is null)
         {
-            TimeRange? all = row.CancelledPeriods.Select(each => each.Skipped).Aggregate((TimeRange?)skipped, SkippedPeriods.Join);
+            TimeRange? all = SkippedPeriods.Join(JoinAll(row), skipped);
             row.CancelledPeriods.Clear();
             row.CancelledPeriods.Add(new CancelledPeriods { Skipped = all });
         }
@@ -38,19 +38,29 @@ internal static class CancelledTimers
         PutBacksFeature.Save(write.Tables, write.Entity, row);
     }
 
-    /// <summary>The periods that a timer takes over when it is set; null if there are none.</summary>
-    public static TimeRange? Take(in EntityWrite write, string name)
+    /// <summary>
+    /// The periods that a timer takes over when it is set; null if there are none. A repeating one may stand for a timer of another name, so it
+    /// gets a copy of all.
+    /// </summary>
+    public static TimeRange? Take(in EntityWrite write, TimerRow timer)
     {
-        PutBackRow? row = PutBacksFeature.Find(write.Tables, write.Entity);
-        CancelledPeriods? kept = row?.CancelledPeriods.FirstOrDefault(each => IsFor(each, name));
-        if (row is not null && kept is { HasTimer: true })
+        if (PutBacksFeature.Find(write.Tables, write.Entity) is not { CancelledPeriods.Count: > 0 } row)
+        {
+            return null;
+        }
+
+        CancelledPeriods? kept = row.CancelledPeriods.FirstOrDefault(each => IsFor(each, timer.Name));
+        if (kept is { HasTimer: true })
         {
             row.CancelledPeriods.Remove(kept);
             PutBacksFeature.Save(write.Tables, write.Entity, row);
         }
 
-        return kept?.Skipped;
+        return kept is null && timer is not { PeriodMs: 0, Schedule: null } ? JoinAll(row) : kept?.Skipped;
     }
+
+    private static TimeRange? JoinAll(PutBackRow row) =>
+        row.CancelledPeriods.Select(static each => each.Skipped).Aggregate((TimeRange?)null, SkippedPeriods.Join);
 
     private static bool IsFor(CancelledPeriods kept, string name) => !kept.HasTimer || kept.Timer == name;
 }

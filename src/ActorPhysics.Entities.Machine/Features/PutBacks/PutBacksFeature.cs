@@ -8,8 +8,8 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Takes the pages of a put-back that is too large for one commit, and counts each entity's put-backs. See docs/design/repair.md.</summary>
 internal sealed class PutBacksFeature : Feature
 {
-    // Below this, a receipt's number counts the requeues of its message.
-    private const uint ReceiptsPerPutBack = 1 << 12;
+    /// <summary>Below this, a receipt's number counts the requeues of its message.</summary>
+    public const uint ReceiptsPerPutBack = 1 << 12;
 
     public override Table[] Tables =>
         [Table.BesideState(EntityTable.PutBacks, afterDeletion: Remains.RowsWithoutData, afterErasure: Remains.RowsWithoutData)];
@@ -116,6 +116,7 @@ internal sealed class PutBacksFeature : Feature
 
         row.Count++;
         row.PeriodDoubt = null;
+        UndoneReceipts.NotePutBack(write, row, back);
         WorkUnderWay.Undo(write, back, row, hasStagedTimers);
         Save(write.Tables, write.Entity, row);
         ExportedRequests.PutBack(write, row, back.Awaited);

@@ -34,7 +34,7 @@ internal static class RequeueDoubts
     /// <summary>Why only a forced requeue takes the letter; null if any does. The text is not stored.</summary>
     public static string? Find(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead)
     {
-        if (FindClosedReceiptsOfRepeat(tables, entity, dead) is null)
+        if (dead.Item.IsIdempotent || FindClosedReceiptsOfRepeat(tables, entity, dead) is null)
         {
             return null;
         }

@@ -65,13 +65,15 @@ internal static class SkippedPeriods
         }
 
         TimeRange? own = IsRepeated(ids) ? OfRepeatedSetting(write, timer, ids) : OfReplaced(write, timer.Name);
-        return Join(own, CancelledTimers.Take(write, timer.Name));
+        return Join(own, CancelledTimers.Take(write, timer));
     }
 
-    /// <summary>Call before an outcome cancels the timer.</summary>
-    public static void NoteCancellation(in EntityWrite write, Outcome outcome, string name, OutcomeIds? ids)
+    /// <summary>Call before a change of a timer is applied. A second call does no harm.</summary>
+    public static void NoteIfCancellation(in EntityWrite write, Outcome outcome, TimerRow change, OutcomeIds? ids)
     {
-        if (write.Tables.Catalog is { RestoredClock: 0, HasPutBacks: false } || outcome.Timers.Any(each => IsRenewal(outcome, each, name)))
+        string name = change.Name;
+        if (change.Message is not null || write.Context.MachineVersion < EntityRequests.KeptLettersVersion
+            || write.Tables.Catalog is { RestoredClock: 0, HasPutBacks: false } || outcome.Timers.Any(each => IsRenewal(outcome, each, name)))
         {
             return;
         }

@@ -35,7 +35,8 @@ internal static class Receipts
             }
         }
 
-        if (!origin.Receipt.IsEmpty && Find(tables, entity, origin.Receipt.Span) is { } receipt)
+        if (!origin.Receipt.IsEmpty && Find(tables, entity, origin.Receipt.Span) is { } receipt
+            && !UndoneReceipts.IsUndone(tables, entity, origin, receipt))
         {
             isOtherRequest = receipt.Fingerprint != origin.Fingerprint;
             return receipt.Reply;
@@ -68,6 +69,7 @@ internal static class Receipts
             long before = tables.Store.Count;
             ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && HasData(reply) ? tables.Clock : 0;
             var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
+            receipt.HandledAt = isKept ? 0 : UndoneReceipts.ClockFor(tables, context, origin, reply);
             bool isMessage = origin.Receipt[0] == 'm';
             receipt.KeptThrough = tables.TestClock is not null && !isMessage ? now.UnixMilliseconds + KeyLifetimeMs : 0;
             tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), receipt);

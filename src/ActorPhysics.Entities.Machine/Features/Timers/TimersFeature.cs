@@ -66,14 +66,16 @@ internal sealed class TimersFeature : Feature
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
+        // A handler may set a timer's successor before it cancels that timer.
+        for (int i = 0; i < outcome.Timers.Count; i++)
+        {
+            SkippedPeriods.NoteIfCancellation(write, outcome, outcome.Timers[i], ids);
+        }
+
         for (int i = 0; i < outcome.Timers.Count; i++)
         {
             TimerRow timer = outcome.Timers[i];
-            if (timer.Message is null && write.Context.MachineVersion >= EntityRequests.KeptLettersVersion)
-            {
-                SkippedPeriods.NoteCancellation(write, outcome, timer.Name, ids);
-            }
-
+            SkippedPeriods.NoteIfCancellation(write, outcome, timer, ids);
             if (ids is not null && timer.Message is not null)
             {
                 ClockRepair.UseLogTime(timer, write.Context.Time);

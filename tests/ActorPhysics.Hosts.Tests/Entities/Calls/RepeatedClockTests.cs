@@ -62,7 +62,7 @@ public sealed class RepeatedClockTests
         await using HostCluster cluster = await StartAsync(host);
         JsonObject[] lines = await BackUpAsync(
             cluster, ("ticker", new StartTicking()), ("worker", new Employ()), ("poller", new StartPolling()), ("sleeper", new Sleep()));
-        await cluster.EntitiesOf(1).States<ClerkState>().WaitUntilAsync("worker", state => state.Paid == Clerk.Bills).WaitAsync(CommandLine.Patience);
+        await UntilWorkerIsPaidAsync(cluster);
         await cluster.SucceedsAsync("outbox", "pause", "--timers");
         await HostCluster.UntilAsync(() => cluster.OnCoreAsync(1, core => core.Replicas.Actors.All(each =>
             each.Engine.State.Machine is not Actors.StateMachines.IOwingMachine owing
@@ -77,6 +77,27 @@ public sealed class RepeatedClockTests
         Assert.Equal(Clerk.Bills, _charges.Count);
     }
 
+    [Theory]
+    [BothHosts]
+    public async Task A_worker_that_is_put_back_with_its_chain_of_timers_bills_under_the_first_keys(Host host)
+    {
+        await using HostCluster cluster = await StartAsync(host);
+        JsonObject[] lines = await BackUpAsync(cluster, ("ticker", new Link(Clerk.Bills, IsFirst: true)), ("worker", new Employ()));
+        await UntilWorkerIsPaidAsync(cluster);
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
+        string file = await WriteAsync(cluster, lines);
+        Assert.Contains("outbox pause --timers", (await cluster.RunAsync("entities", "import", file, "--force", "--dry-run")).Errors);
+
+        Assert.StartsWith("2 changed", await ImportAsync(cluster, lines), StringComparison.Ordinal);
+        await cluster.SucceedsAsync("outbox", "resume", "--timers");
+
+        await UntilWorkerIsPaidAsync(cluster);
+        Assert.Equal((2 * Clerk.Bills, Clerk.Bills), (_charges.Count, _charges.Distinct().Count()));
+    }
+
+    private static Task UntilWorkerIsPaidAsync(HostCluster cluster) =>
+        cluster.EntitiesOf(1).States<ClerkState>().WaitUntilAsync("worker", state => state.Paid == Clerk.Bills).WaitAsync(CommandLine.Patience);
+
     private static Task UntilAsync(Func<bool> condition) => HostCluster.UntilAsync(() => Task.FromResult(condition()));
 
     private static Task UntilHeldAsync(HostCluster cluster, string reason, params string[] ids) => HostCluster.UntilAsync(async () =>
@@ -86,11 +107,14 @@ public sealed class RepeatedClockTests
             .Select(letter => $"{letter!["owner"]}").ToHashSet().SetEquals(ids.Select(id => $"'clerk/{id}'"));
     });
 
-    private static async Task<string> ImportAsync(HostCluster cluster, JsonObject[] lines)
+    private static async Task<string> ImportAsync(HostCluster cluster, JsonObject[] lines) =>
+        await cluster.SucceedsAsync("entities", "import", await WriteAsync(cluster, lines), "--force");
+
+    private static async Task<string> WriteAsync(HostCluster cluster, JsonObject[] lines)
     {
         string file = Path.Combine(cluster.Folder, "clerks.jsonl");
         await File.WriteAllLinesAsync(file, lines.Select(line => line.ToJsonString()));
-        return await cluster.SucceedsAsync("entities", "import", file, "--force");
+        return file;
     }
 
     /// <summary>Returns the lines of a backup from before the first firings.</summary>
@@ -127,6 +151,8 @@ public sealed class RepeatedClockTests
     internal sealed record BillCarelessly;
 
     internal sealed record CarelessDue;
+
+    internal sealed record Link(int Left, bool IsFirst = false);
 
     internal sealed record StartTicking;
 
@@ -183,6 +209,19 @@ public sealed class RepeatedClockTests
         public void Handle(BillCarelessly _) => SetTimerAt("bill", LongAgo, new CarelessDue());
 
         public void Handle(CarelessDue _) => Call("cards", new Bill($"careless {DateTime.UtcNow.Year}"));
+
+        public void Handle(Link link)
+        {
+            if (!link.IsFirst)
+            {
+                Handle(new Tick());
+            }
+
+            if (link.Left > 0)
+            {
+                SetTimer("link", TimeSpan.Zero, new Link(link.Left - 1));
+            }
+        }
 
         public void Handle(StartTicking _) => SetTimer("tick", TimeSpan.Zero, new Tick(), Period);
 

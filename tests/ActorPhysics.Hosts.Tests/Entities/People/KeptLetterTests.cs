@@ -27,6 +27,9 @@ public sealed class KeptLetterTests
 
         /// <summary>The receiver's handler refuses it if the purse does not exist.</summary>
         CheckedMessage,
+
+        /// <summary>It throws instead, until the message is given up.</summary>
+        ThrowingMessage,
         Question,
         Questions,
         DeclaredMessage,
@@ -52,6 +55,37 @@ public sealed class KeptLetterTests
         bool isRefunded = way is Way.Question or Way.Questions;
         await UntilBalanceAsync(cluster, isRefunded ? "anna" : "ben", isRefunded ? 100 : 70);
         await UntilBalanceAsync(cluster, isRefunded ? "ben" : "anna", isRefunded ? 0 : 30);
+    }
+
+    [Fact]
+    public async Task A_payment_whose_handler_throws_for_an_erased_receiver_is_kept_too()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone, "effects.max-attempts = 2");
+        _isLaneBlocked = false;
+        await AskAsync(cluster, "ben", new Close(KeepsBalance: false));
+        await AskAsync(cluster, "anna", new Transfer(Way.ThrowingMessage, 70));
+        await FailAndEraseAsync(cluster, erasesSenderFirst: false);
+
+        await AskAsync(cluster, "ben", new Fill(0));
+        await RequeueKeptLetterAsync(cluster);
+
+        await UntilBalanceAsync(cluster, "ben", 70);
+    }
+
+    [Theory]
+    [InlineData(Way.Question)]
+    [InlineData(Way.Questions)]
+    public async Task The_refund_of_a_sender_that_keeps_no_state_is_a_letter_with_the_amount(Way way)
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        await PayBehindKnockAsync(cluster, way);
+        await AskAsync(cluster, "ben", new Close(KeepsBalance: true));
+        await FailAndEraseAsync(cluster, erasesSenderFirst: true, keepsBalance: false);
+
+        Assert.Contains("\"cents\":70", await cluster.SucceedsAsync("outbox", "--dead"), StringComparison.Ordinal);
+        await RequeueKeptLetterAsync(cluster);
+
+        await UntilBalanceAsync(cluster, "anna", 70);
     }
 
     [Theory]
@@ -109,7 +143,7 @@ public sealed class KeptLetterTests
     private static Task AskAsync(HostCluster cluster, string id, object request) => cluster.EntitiesOf(1).Get("purse", id).AskAsync(request);
 
     private static async Task<long> BalanceOfAsync(HostCluster cluster, string id) =>
-        (await cluster.EntitiesOf(1).States<PurseState>().GetAsync(id))!.Cents;
+        (await cluster.EntitiesOf(1).States<PurseState>().GetAsync(id))?.Cents ?? -1;
 
     private static Task UntilBalanceAsync(HostCluster cluster, string id, long cents) =>
         HostCluster.UntilAsync(async () => await BalanceOfAsync(cluster, id) == cents);
@@ -128,7 +162,7 @@ public sealed class KeptLetterTests
         await HostCluster.UntilAsync(() => Task.FromResult(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() > sent));
     }
 
-    private static async Task FailAndEraseAsync(HostCluster cluster, bool erasesSenderFirst)
+    private static async Task FailAndEraseAsync(HostCluster cluster, bool erasesSenderFirst, bool keepsBalance = true)
     {
         await (erasesSenderFirst ? EraseAsync() : Task.CompletedTask);
         _isLaneBlocked = false;
@@ -136,7 +170,7 @@ public sealed class KeptLetterTests
         await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox", "--dead")).Contains("purse/", StringComparison.Ordinal));
         await (erasesSenderFirst ? Task.CompletedTask : EraseAsync());
 
-        Task EraseAsync() => AskAsync(cluster, "anna", new Close(KeepsBalance: true));
+        Task EraseAsync() => AskAsync(cluster, "anna", new Close(keepsBalance));
     }
 
     private static async Task RequeueKeptLetterAsync(HostCluster cluster)
@@ -147,10 +181,10 @@ public sealed class KeptLetterTests
         await UntilPendingAsync(cluster, 0);
     }
 
-    private async Task<HostCluster> StartAsync(Host host)
+    private async Task<HostCluster> StartAsync(Host host, string settings = "")
     {
         const string SmallLog = "{ segment-bytes = 16 MiB, disk-reserve-bytes = 0 }";
-        HostCluster cluster = await new HostCluster(host, nodes: 1, $"{Settings}\n{(host == Host.Akka ? "wal" : "journal")} {SmallLog}")
+        HostCluster cluster = await new HostCluster(host, nodes: 1, $"{Settings}\n{settings}\n{(host == Host.Akka ? "wal" : "journal")} {SmallLog}")
         {
             Machines = (_, machines) => machines.AddEntity<Purse>("purse"),
             Effects = (_, effects) => effects.AddService<Payout>("bank", (payout, _, _) => _isBankOpen
@@ -172,6 +206,8 @@ public sealed class KeptLetterTests
     internal sealed record Freeze(bool IsFrozen);
 
     internal sealed record Credit(long Cents, string Memo, bool NeedsPurse = false) : IRequest<bool>;
+
+    internal sealed record FussyCredit(long Cents);
 
     [OutlastsErasure]
     internal sealed record DeclaredCredit(long Cents);
@@ -221,6 +257,7 @@ public sealed class KeptLetterTests
             {
                 Way.Question => () => this.Ask<Purse>("ben", credit, Timeout.InfiniteTimeSpan),
                 Way.Questions => () => this.AskAll<Purse, Credit>([("ben", credit)], Timeout.InfiniteTimeSpan),
+                Way.ThrowingMessage => () => Send<Purse>("ben", new FussyCredit(transfer.Cents)),
                 Way.DeclaredMessage => () => Send<Purse>("ben", new DeclaredCredit(transfer.Cents)),
                 Way.DeclaredCall => () => Call("bank", new Payout(transfer.Cents)),
                 _ => () => Send<Purse>("ben", credit),
@@ -233,6 +270,8 @@ public sealed class KeptLetterTests
             State.Cents += State.IsFrozen || (credit.NeedsPurse && !Exists) ? throw new RefusedException("It takes no payment.") : credit.Cents;
             return true;
         }
+
+        public void Handle(FussyCredit credit) => State.Cents += Exists ? credit.Cents : throw new InvalidOperationException("No such purse.");
 
         public void Handle(DeclaredCredit credit) => Handle(new Credit(credit.Cents, Memo: ""));
 

@@ -1,0 +1,90 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Wire.Protos.Entities;
+using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>A payer's timer credits a wallet, and one or both of them are put back.</summary>
+public sealed class UndoneReceiptTests
+{
+    private const string Payer = "payer/a";
+    private const string Wallet = "wallet/b";
+
+    private readonly TestShard _shard = new(EntityMachine.Definition.Version);
+    private readonly PutBack _payerLine;
+    private readonly ulong _clockBefore;
+
+    public UndoneReceiptTests()
+    {
+        _shard.Commit(Wallet, new Outcome());
+        _shard.Commit(Payer, Setting(Timer("pay", Start + 1000)));
+        _payerLine = _shard.Export(Payer);
+        _clockBefore = _shard.Machine.Tables.Clock;
+        Assert.Equal(Verdict.Done, _shard.Handle(Fire()));
+    }
+
+    [Fact]
+    public void The_wallet_gets_the_credit_again_if_both_are_put_back_and_only_once()
+    {
+        PutBackWalletTo(_clockBefore);
+
+        Assert.Equal([Verdict.Done, Verdict.Conflict], (Verdict[])[_shard.Handle(Repeat()), _shard.Handle(Repeat())]);
+    }
+
+    [Fact]
+    public void A_wallet_that_is_not_put_back_ignores_it() => Assert.Equal(Verdict.Conflict, _shard.Handle(Repeat()));
+
+    [Fact]
+    public void A_state_from_the_very_moment_after_the_credit_ignores_it()
+    {
+        PutBackWalletTo(_shard.Machine.Tables.Clock);
+
+        Assert.Equal(Verdict.Conflict, _shard.Handle(Repeat()));
+    }
+
+    [Fact]
+    public void A_put_back_that_is_taken_back_undoes_nothing()
+    {
+        ulong after = _shard.Machine.Tables.Clock;
+        PutBackWalletTo(_clockBefore);
+        PutBackWalletTo(after);
+
+        Assert.Equal(Verdict.Conflict, _shard.Handle(Repeat()));
+    }
+
+    [Fact]
+    public void A_state_from_after_a_put_back_still_lacks_the_credit()
+    {
+        PutBackWalletTo(_clockBefore);
+        PutBackWalletTo(_shard.Machine.Tables.Clock);
+
+        Assert.Equal(Verdict.Done, _shard.Handle(Repeat()));
+    }
+
+    [Fact]
+    public void A_repeat_whose_handler_fails_can_be_given_up()
+    {
+        PutBackWalletTo(_clockBefore);
+
+        Assert.Equal(Verdict.Done, _shard.Apply(Repeat().ToClose("It throws.")));
+    }
+
+    private void PutBackWalletTo(ulong clock) => _shard.Commit(Wallet, new Outcome { PutBack = new PutBack { StateClock = clock } });
+
+    /// <summary>Returns the attempt at the credit.</summary>
+    private Attempt Fire()
+    {
+        _shard.Wait(1000);
+        _shard.Handle(Assert.Single(_shard.Plan()), Sending(Message(Wallet, "Credit")));
+        return Assert.Single(_shard.Plan());
+    }
+
+    private Attempt Repeat()
+    {
+        Assert.Empty(_shard.Plan());
+        _shard.Wait(1000);
+        _shard.Commit(Payer, new Outcome { PutBack = _payerLine.Clone() });
+        return Fire();
+    }
+}
