@@ -4,6 +4,7 @@ using ActorPhysics.Cli.Commands;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
@@ -48,6 +49,13 @@ internal sealed class PastStates
         if (entity.AwaitsAnswer)
         {
             WarnOfAwaited(entity.Row.Key);
+        }
+
+        foreach (EntityCall sent in entity.Sent.DistinctBy(static each => each.Key))
+        {
+            Console.Error.WriteLine(TerminalText.Escape(
+                $"check {sent.Key.ToStringUtf8()}: {sent.Message.Name} from {entity.Row.Key.ToStringUtf8()} was under way. "
+                + "If you put the receiver back too, its state may lack that, and it does not come a second time"));
         }
 
         long bytes = entity.Contents.Collections.Sum(collection => collection.Items.Sum(item => (long)item.CalculateSize()));

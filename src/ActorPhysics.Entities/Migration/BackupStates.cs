@@ -11,7 +11,11 @@ namespace ActorPhysics.Entities.Migration;
 /// <param name="Contents">Its maps, lists and timers, and the requests whose answers it waits for.</param>
 /// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way or given up that the contents lack.</param>
 /// <param name="Clock">Of its shard in the backup.</param>
-internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer, ulong Clock);
+internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer, ulong Clock)
+{
+    /// <summary>Its messages to other entities that were under way. No put-back sends them again.</summary>
+    public EntityCall[] Sent { get; init; } = [];
+}
 
 /// <summary>Reads stored entities from a backup, without the application's code.</summary>
 internal static class BackupStates
@@ -72,7 +76,10 @@ internal static class BackupStates
         }
 
         bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, headStarts, contents);
-        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter, tables.Clock);
+        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter, tables.Clock)
+        {
+            Sent = tables.Queues.Rows.Count == 0 ? [] : [.. ExportedRequests.ReadSent(tables, row.Key)],
+        };
     }
 
     private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, ExportedHeadStarts headStarts, Action<BackupEntity> onEntity)

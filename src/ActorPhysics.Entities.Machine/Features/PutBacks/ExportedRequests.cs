@@ -47,6 +47,12 @@ internal static class ExportedRequests
         return hasAll;
     }
 
+    /// <summary>The pending messages of an entity's handlers to other entities, which get no answer.</summary>
+    public static IEnumerable<EntityCall> ReadSent(EntityTables tables, ByteString entity) =>
+        from item in OwedListing.ReadPendingOf(tables, entity)
+        where item is { Queue: OwedQueues.Messages, Call.AnswerToken: 0 } && item.Call.Key != entity && WorkUnderWay.IsOfHandler(item.Call.Message)
+        select new EntityCall { Key = item.Call.Key, Message = new Message { Name = item.Call.Message.Name } };
+
     public static void PutBack(in EntityWrite write, PutBackRow row, IList<AwaitedWork> awaited)
     {
         HashSet<ByteString> coming = awaited.Count == 0 ? [] : ReadComingAnswers(write.Tables, write.Key, write.Context.MachineVersion);

@@ -15,7 +15,8 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 /// The property exempts these cases, and no others:
 /// <list type="bullet">
 /// <item>A restore undoes the requests since its backup, and their charges stay with the provider. A client that repeats one orders new work.</item>
-/// <item>A put-back undoes only one side of a transfer. So the ledger, the letters and the customers who are not erased are never put back.</item>
+/// <item>A put-back does not repeat what clients have caused. So the ledger, the letters and the customers who are not erased are never put back.
+/// A lease is put back only with its tenant, while the timers are paused.</item>
 /// <item>An entity that the export tells the operator to check is not put back, and only processes are put back without their timers.</item>
 /// <item>A backup file knows no later erasure, and an archive none of another cluster, so the clients repeat those after a restore.
 /// A cluster is given up only once its archive has all erasures.</item>

@@ -39,7 +39,7 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
     [
         SignUpAsync, SignUpAsync, SignUpAsync, PayInAsync, PayInAsync, GiveCoinAsync, GiveCoinAsync, ForgetAsync, ForgetAsync,
         SubscribeAsync, SubscribeAsync, IssueAsync, IssueAsync, IssueAsync, IssueAsync, StartRunAsync, StartRunAtNextTickAsync,
-        ReserveAsync, ReserveAsync, InstallAsync, InstallAsync,
+        ReserveAsync, ReserveAsync, InstallAsync, InstallAsync, LeaseAsync, LeaseAsync,
     ];
 
     public static string NameOf(string customer) => $"the secret name of {customer}.";
@@ -119,14 +119,21 @@ internal sealed class Clients(Site site, Random random, Action<string> log)
     private Task InstallAsync() =>
         OrderChargesAsync("meter", count => new Install(count, random.OneIn(3) ? null : NewDelay() + TimeSpan.FromMilliseconds(10)));
 
+    private async Task LeaseAsync()
+    {
+        string id = NewId("lease");
+        await AskAsync("tenant", id, new MoveIn());
+        await OrderChargesAsync("lease", count => new SignLease(count, NewDelay()), id: id);
+    }
+
     private Task IssueAsync() => OrderChargesAsync("invoice", count => new Issue(count, NewDelay(), random.OneIn(2) ? NewDelay() / 2 : null));
 
     private Task ReserveAsync() => OrderChargesAsync(
         "booking", count => new Reserve(count, Calls: random.Next(count), NewDelay(), Tenant: $"tenant-{random.Next(2)}"), most: 6);
 
-    private async Task OrderChargesAsync(string type, Func<int, object> requestFor, int most = 3)
+    private async Task OrderChargesAsync(string type, Func<int, object> requestFor, int most = 3, string? id = null)
     {
-        string id = NewId(type);
+        id ??= NewId(type);
         int count = random.Next(1, most + 1);
         await AskAsync(type, id, requestFor(count));
         Promises = Promises with { Charges = Promises.Charges.AddRange(Enumerable.Range(1, count).Select(number => $"{id}/{number}")) };

@@ -35,6 +35,11 @@ internal sealed class Inspector(Site site)
     public Task UntilAllRenewalsAreDueAsync() =>
         HostCluster.UntilAsync(async () => (await ListAsync<SubscriptionState>("subscription")).TrueForAll(each => each.Value.RenewalsLeft == 0));
 
+    /// <summary>No message of a lease is under way or due afterwards.</summary>
+    public Task UntilAllRentsAreDemandedAsync() => HostCluster.UntilAsync(async () =>
+        (await ListAsync<LeaseState>("lease")).Sum(each => each.Value.Rents)
+        == (await ListAsync<TenantState>("tenant")).Sum(each => each.Value.Rents));
+
     public Task UntilDrainedAsync(string destination) => HostCluster.UntilAsync(async () =>
         JsonNode.Parse(await site.OutboxAsync("--json"))!["queues"]!.AsArray()
             .All(queue => $"{queue!["name"]}" != destination || (long)queue["pending"]! == 0));
@@ -82,6 +87,8 @@ internal sealed class Inspector(Site site)
         .. await ReadRowsAsync<JobState>("run", run => run.Status == JobStatus.Running),
         .. await ReadRowsAsync<SubscriptionState>("subscription", subscription => subscription.RenewalsLeft > 0),
         .. await ReadRowsAsync<MeterState>("meter", meter => meter.ReadingsLeft > 0),
+        .. await ReadRowsAsync<LeaseState>("lease", lease => lease.Demanded < lease.Rents),
+        .. await ReadRowsAsync<TenantState>("tenant", _ => false),
         .. await ReadRowsAsync<ApproverState>("approver", approver => approver.IsWaiting),
         .. await ReadRowsAsync<InvoiceState>("invoice", invoice => !invoice.HasEnded),
         .. await ReadRowsAsync<BookingState>("booking", booking => !booking.HasEnded),

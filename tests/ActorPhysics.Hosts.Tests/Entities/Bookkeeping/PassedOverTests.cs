@@ -30,8 +30,7 @@ public sealed class PassedOverTests
         await site.Entities.States<CustomerState>().WaitUntilAsync("c", customer => customer.Bills > 0);
         await site.OutboxAsync("resume", "--timers");
 
-        await HostCluster.UntilAsync(async () => (await site.Cluster.SucceedsAsync("entities", "get", "run", "may")).Contains("\"Done\""));
-        await HostCluster.UntilAsync(async () => !(await site.OutboxAsync()).Contains("$entity: 1", StringComparison.Ordinal));
+        await new Inspector(site).UntilAtRestAsync(freeHeld: () => Task.CompletedTask);
         Assert.Equal(1, (await site.Entities.States<CustomerState>().GetAsync("c"))!.Bills);
     }
 }

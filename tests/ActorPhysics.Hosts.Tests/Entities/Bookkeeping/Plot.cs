@@ -78,6 +78,10 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         // The number of exported lines depends on timing, and must not shift the later draws.
         var putBack = new PutBack(site, backup, new Random(random.Next()), log);
         await (amidWork ? RepeatAmidWorkAsync(putBack) : putBack.RepeatWorkAsync());
+        await site.OutboxAsync("resume", "--timers");
+        await _inspector.UntilAllRentsAreDemandedAsync();
+        await site.OutboxAsync("pause", "--timers");
+        await putBack.PutBackBothSidesAsync();
         await putBack.TryErasedAsync(_clients.Erased.Select(Clients.NameOf));
     }
 

@@ -29,6 +29,8 @@ internal static class Builds
         .AddEntity<Letter>("letter")
         .AddEntity<Subscription<TBuild>>("subscription")
         .AddEntity<Meter>("meter")
+        .AddEntity<Lease>("lease")
+        .AddEntity<Tenant>("tenant")
         .AddEntity<Invoice<TBuild>>("invoice")
         .AddEntity<Approver<TBuild>>("approver")
         .AddEntity<Booking>("booking")
