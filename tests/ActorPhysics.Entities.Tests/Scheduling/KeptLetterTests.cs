@@ -58,10 +58,12 @@ public sealed class KeptLetterTests
         Assert.Equal((0, shard.Now), (shard.Machine.Erasures.Pending, shard.Machine.Tables.Catalog.RemovedAt));
     }
 
-    [Fact]
-    public void A_log_of_version_22_removes_the_data()
+    [Theory]
+    [InlineData(EntityRequests.SkippedPeriodsVersion, "purse/ben")]
+    [InlineData(EntityRequests.KeptLettersVersion, Sender)]
+    public void The_data_goes_in_a_log_of_version_22_and_from_a_message_to_oneself(int version, string receiver)
     {
-        TestShard shard = Refuse(EntityRequests.SkippedPeriodsVersion, erasesSenderFirst: true);
+        TestShard shard = Refuse(version, erasesSenderFirst: true, receiver);
 
         Assert.Empty(Assert.Single(OwedListing.ReadAll(shard.Machine.Tables)).Call.Message.Json);
         Assert.Equal(0, shard.Machine.Erasures.Pending);
@@ -79,10 +81,10 @@ public sealed class KeptLetterTests
         Assert.Equal(1, EntityRequests.VersionOf(command));
     }
 
-    private static TestShard Refuse(int version, bool erasesSenderFirst)
+    private static TestShard Refuse(int version, bool erasesSenderFirst, string receiver = "purse/ben")
     {
         var shard = new TestShard(version);
-        shard.Commit(Sender, TestShard.Sending(new Send(TestShard.Message("purse/ben")) { Message = { Json = Payment } }));
+        shard.Commit(Sender, TestShard.Sending(new Send(TestShard.Message(receiver)) { Message = { Json = Payment } }));
         if (erasesSenderFirst)
         {
             shard.Commit(Sender, new Outcome { Deleted = true, Erases = true });

@@ -22,9 +22,10 @@ internal static class KeptLetters
     public static bool IsRefusalOfErased(CallReply reply) =>
         reply is { Kind: ReplyKind.Refused } and ({ Failure: RefusedByErased } or { IsErased: true });
 
-    /// <summary>Call before a message becomes a dead letter or gets its answer.</summary>
-    public static void NoteEnd(in ApplyContext context, OwedItem item, Settlement end) =>
-        item.OutlastsErasure |= end.IsRefusedByErased && context.MachineVersion >= EntityRequests.KeptLettersVersion;
+    /// <summary>Call before a message becomes a dead letter or gets its answer. Only another entity's refusal counts.</summary>
+    public static void NoteEnd(in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end) =>
+        item.OutlastsErasure |= end.IsRefusedByErased && context.MachineVersion >= EntityRequests.KeptLettersVersion
+            && !entity.SequenceEqual(item.Call.Key.Span);
 
     /// <summary>Call when an operator requeues or drops the letter.</summary>
     public static void NoteRemoval(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem letter)

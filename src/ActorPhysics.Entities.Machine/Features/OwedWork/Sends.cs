@@ -114,7 +114,7 @@ internal static class Sends
             Tombstones.NoteRemoval(tables, context);
         }
 
-        KeptLetters.NoteEnd(context, item, end);
+        KeptLetters.NoteEnd(context, entity, item, end);
         HeldAnswers.ContinueAfter(tables, context, item);
         CallEndsFeature.Note(tables, context, entity, item);
         if (Questions.IsQuestion(item))
