@@ -84,9 +84,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
         }
 
-        if (Repair.StateClock != 0 && outcome.PutBack is not null && machineVersion >= EntityRequests.KeptLettersVersion)
+        // A repair that names the present version edits the present state. Any other may take a put-back back.
+        bool mayTakeBack = marks.Restores.WasPutBack && !(Repair.HasVersion && version != 0);
+        if ((Repair.StateClock != 0 || mayTakeBack) && machineVersion >= EntityRequests.KeptLettersVersion)
         {
-            outcome.PutBack = new PutBack(outcome.PutBack) { StateClock = Repair.StateClock };
+            outcome.StateClock = Repair.StateClock;
         }
 
         if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })

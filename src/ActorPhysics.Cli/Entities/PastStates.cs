@@ -55,7 +55,7 @@ internal sealed class PastStates
         {
             Console.Error.WriteLine(TerminalText.Escape(
                 $"check {sent.Key.ToStringUtf8()}: {sent.Message.Name} from {entity.Row.Key.ToStringUtf8()} was under way. "
-                + "If you put the receiver back too, its state may lack that, and it does not come a second time"));
+                + "It does not come a second time, so the backup may lack it there and in each entity that it has reached from there"));
         }
 
         long bytes = entity.Contents.Collections.Sum(collection => collection.Items.Sum(item => (long)item.CalculateSize()));

@@ -36,6 +36,11 @@ internal static class Shortcuts
             return AttemptResult.Lost(attempt, "The call gets one attempt at most, and an earlier leader may have made it.");
         }
 
+        if (RestoredWork.AwaitsImport(view, attempt))
+        {
+            return AttemptResult.Postponed() with { RetryAfter = RestoredWork.Pause };
+        }
+
         if (item.Call.Origin is not { } firing)
         {
             return RestoredWork.MustWait(view, attempt) ? AttemptResult.Postponed() : null;

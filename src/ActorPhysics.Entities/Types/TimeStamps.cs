@@ -44,6 +44,18 @@ internal static class TimeStamps
         return words;
     }
 
+    private static JsonElement? NestedJsonIn(JsonElement value)
+    {
+        try
+        {
+            return value.ToString() is ['{' or '[', ..] text ? JsonElement.Parse(text) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
     private static void AddWords(JsonElement element, string path, Dictionary<string, string> words)
     {
         if (element.ValueKind == JsonValueKind.Object)
@@ -59,6 +71,10 @@ internal static class TimeStamps
             {
                 AddWords(item, $"{path}\0{place}", words);
             }
+        }
+        else if (NestedJsonIn(element) is { } nested)
+        {
+            AddWords(nested, path, words);
         }
         else
         {

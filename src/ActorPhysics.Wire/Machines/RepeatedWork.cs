@@ -52,7 +52,7 @@ internal static class RepeatedWork
     {
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
-            if (command.Commit.Outcomes[i].PutBack is { StateClock: not 0 })
+            if (command.Commit.Outcomes[i].HasStateClock)
             {
                 return true;
             }

@@ -17,6 +17,7 @@ public sealed class ClockDoubtTests : LostHoursHarness
         Stamp,
         StampInSeconds,
         StampInText,
+        StampInNestedJson,
         RandomValue,
         Deadline,
         DateBesideSubject,
@@ -68,6 +69,7 @@ public sealed class ClockDoubtTests : LostHoursHarness
     [InlineData(Use.Stamp, Return.PutBack)]
     [InlineData(Use.StampInSeconds, Return.Restore)]
     [InlineData(Use.StampInText, Return.Restore)]
+    [InlineData(Use.StampInNestedJson, Return.Restore)]
     [InlineData(Use.RandomValue, Return.PutBack)]
     [InlineData(Use.Deadline, Return.Restore)]
     [InlineData(Use.DateBesideSubject, Return.PutBack)]
@@ -189,6 +191,7 @@ public sealed class ClockDoubtTests : LostHoursHarness
                 Use.Stamp => () => Call("cards", new Toll(number, Now)),
                 Use.StampInSeconds => () => Call("cards", new Toll(number, Seconds: Now.ToUnixTimeSeconds())),
                 Use.StampInText => () => Call("cards", new Toll(number, Text: $"Billed at {Now:O}, with thanks")),
+                Use.StampInNestedJson => () => Call("cards", new Toll(number, Text: $$"""{"at":"{{Now:O}}"}""")),
                 Use.RandomValue => () => Call("cards", new Toll(number, Now, Text: $"req-{Guid.NewGuid()}")),
                 Use.HourAndStampInText => () => Call("cards", new Toll(0, Text: $"{HourOf(Now)} at {Now:O}")),
                 Use.HourAndStampInWord => () => Call("cards", new Toll(0, Text: $"hour-{HourOf(Now)}/{Now:O}")),

@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 
@@ -54,6 +55,58 @@ public sealed class UndoneReceiptTests
     }
 
     [Fact]
+    public void A_state_that_has_had_the_first_time_ignores_it_although_it_lacks_the_second()
+    {
+        ulong afterFirst = _shard.Machine.Tables.Clock;
+        PutBackWalletTo(_clockBefore);
+        _shard.Handle(Repeat());
+        PutBackWalletTo(afterFirst);
+
+        Assert.Equal(Verdict.Conflict, _shard.Handle(Repeat()));
+    }
+
+    [Fact]
+    public void A_state_of_an_unknown_time_ignores_it()
+    {
+        PutBackWalletTo(_clockBefore);
+        _shard.Commit(Wallet, new Outcome { StateClock = 0 });
+
+        Assert.Equal(Verdict.Conflict, _shard.Handle(Repeat()));
+    }
+
+    [Fact]
+    public void A_state_from_between_two_put_backs_has_the_history_of_the_first()
+    {
+        ulong after = _shard.Machine.Tables.Clock;
+        PutBackWalletTo(_clockBefore);
+        ulong between = _shard.Machine.Tables.Clock;
+        PutBackWalletTo(after);
+        PutBackWalletTo(between);
+
+        Assert.Equal(Verdict.Done, _shard.Handle(Repeat()));
+    }
+
+    [Fact]
+    public void A_question_of_a_line_waits_while_the_timers_are_paused()
+    {
+        _shard.Commit(Payer, Sending(PutBackWallet.Question(Wallet)));
+        PutBack line = _shard.Export(Payer);
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Done() with { Settlement = Questions.SettlementOf(new CallReply()) });
+        _shard.Handle(Assert.Single(_shard.Plan()));
+        Assert.Empty(_shard.Plan());
+        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
+        _shard.Wait(1000);
+
+        _shard.Commit(Payer, new Outcome { PutBack = line });
+        _shard.Wait(10_000);
+        Assert.DoesNotContain(_shard.Plan(), attempt => Questions.IsQuestion(attempt.Item));
+
+        _shard.Paused = PausedQueues.None;
+        _shard.Wait(10_000);
+        Assert.Contains(_shard.Plan(), attempt => Questions.IsQuestion(attempt.Item));
+    }
+
+    [Fact]
     public void A_state_from_after_a_put_back_still_lacks_the_credit()
     {
         PutBackWalletTo(_clockBefore);
@@ -70,7 +123,7 @@ public sealed class UndoneReceiptTests
         Assert.Equal(Verdict.Done, _shard.Apply(Repeat().ToClose("It throws.")));
     }
 
-    private void PutBackWalletTo(ulong clock) => _shard.Commit(Wallet, new Outcome { PutBack = new PutBack { StateClock = clock } });
+    private void PutBackWalletTo(ulong clock) => _shard.Commit(Wallet, new Outcome { PutBack = new PutBack(), StateClock = clock });
 
     /// <summary>Returns the attempt at the credit.</summary>
     private Attempt Fire()

@@ -116,13 +116,16 @@ internal sealed class PutBacksFeature : Feature
 
         row.Count++;
         row.PeriodDoubt = null;
-        UndoneReceipts.NotePutBack(write, row, back);
         WorkUnderWay.Undo(write, back, row, hasStagedTimers);
         Save(write.Tables, write.Entity, row);
         ExportedRequests.PutBack(write, row, back.Awaited);
     }
 
-    public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids) => SharedReceipts.NoteIfIgnored(write, outcome);
+    public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
+    {
+        SharedReceipts.NoteIfIgnored(write, outcome);
+        UndoneReceipts.NoteRepair(write, outcome);
+    }
 
     public override void OnDelete(in EntityWrite write)
     {

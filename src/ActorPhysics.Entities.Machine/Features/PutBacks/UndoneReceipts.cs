@@ -12,31 +12,71 @@ namespace ActorPhysics.Entities.Machine;
 internal static class UndoneReceipts
 {
     // It decides replicated state, so it cannot change.
-    private const int MaxRanges = 8;
+    private const int MaxRepairs = 16;
 
-    /// <summary>The clock for a new receipt; 0 if no put-back can undo it. A refusal may have closed its message for good.</summary>
-    public static ulong ClockFor(EntityTables tables, in ApplyContext context, Origin origin, CallReply reply) =>
-        context.MachineVersion >= EntityRequests.KeptLettersVersion && reply.Kind == ReplyKind.Done && IsPlainMessage(origin)
-            ? tables.Tick(context.Time)
-            : 0;
-
-    public static void NotePutBack(in EntityWrite write, PutBackRow row, PutBack back)
+    /// <summary>Call before a receipt is stored. A refusal gets no clock, since it may have closed its message for good.</summary>
+    public static void NoteHandling(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt)
     {
-        if (back.StateClock == 0)
+        if (context.MachineVersion < EntityRequests.KeptLettersVersion || receipt.Reply.Kind != ReplyKind.Done || !IsPlainMessage(origin))
         {
             return;
         }
 
-        // The state knows only of the put-backs before its backup.
-        ClockRange[] earlier = [.. row.UndoneReceipts.Where(range => range.To <= back.StateClock).TakeLast(MaxRanges - 1)];
-        row.UndoneReceipts.Clear();
-        row.UndoneReceipts.Add([.. earlier, new ClockRange { From = back.StateClock, To = write.Tables.Tick(write.Context.Time) }]);
+        // A later put-back may bring a state that has had one of the earlier times.
+        if (IsRepeat(origin) && Receipts.Find(tables, entity, origin.Receipt.Span) is { } undone)
+        {
+            receipt.HandledAt.Add(undone.HandledAt);
+        }
+
+        receipt.HandledAt.Add(tables.Tick(context.Time));
     }
 
-    /// <summary>Whether a sender that was put back repeats the message, and the entity's own put-back has undone its first time.</summary>
+    public static void NoteRepair(in EntityWrite write, Outcome outcome)
+    {
+        if (!outcome.HasStateClock)
+        {
+            return;
+        }
+
+        PutBackRow row = PutBacksFeature.Find(write.Tables, write.Entity) ?? new PutBackRow();
+        row.UndoneReceipts.Add(new ClockRange { From = outcome.StateClock, To = write.Tables.Tick(write.Context.Time) });
+        if (row.UndoneReceipts.Count > MaxRepairs)
+        {
+            row.UndoneReceipts.RemoveAt(0);
+        }
+
+        PutBacksFeature.Save(write.Tables, write.Entity, row);
+    }
+
+    /// <summary>Whether a sender that was put back repeats the message, and the entity's state lacks each time that it was handled.</summary>
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt) =>
-        receipt.HandledAt != 0 && (origin.FirstRun is not null || HeadStart.IsOfPutBack(origin.HeadStartMs))
-        && PutBacksFeature.Find(tables, entity)?.UndoneReceipts.Any(range => range.From < receipt.HandledAt && receipt.HandledAt < range.To) == true;
+        receipt.HandledAt.Count > 0 && IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
+        && receipt.HandledAt.All(clock => Lacks(row, clock));
+
+    /// <summary>Follows the state's history back. A repair after the backup of a later one is not part of it.</summary>
+    private static bool Lacks(PutBackRow row, ulong clock)
+    {
+        ulong through = ulong.MaxValue;
+        foreach (ClockRange repair in row.UndoneReceipts.Reverse())
+        {
+            if (repair.To > through)
+            {
+                continue;
+            }
+
+            // A state of an unknown time counts as having had every message.
+            if (clock > repair.From)
+            {
+                return repair.From != 0 && clock < repair.To;
+            }
+
+            through = repair.From;
+        }
+
+        return false;
+    }
+
+    private static bool IsRepeat(Origin origin) => origin.FirstRun is not null || HeadStart.IsOfPutBack(origin.HeadStartMs);
 
     /// <summary>False also for the messages of an entity to itself since its put-back, whose receipts each further one renews.</summary>
     private static bool IsPlainMessage(Origin origin) => origin.Receipt.Span is [(byte)'m', ..] name

@@ -69,7 +69,11 @@ internal static class Receipts
             long before = tables.Store.Count;
             ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && HasData(reply) ? tables.Clock : 0;
             var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
-            receipt.HandledAt = isKept ? 0 : UndoneReceipts.ClockFor(tables, context, origin, reply);
+            if (!isKept)
+            {
+                UndoneReceipts.NoteHandling(tables, context, entity, origin, receipt);
+            }
+
             bool isMessage = origin.Receipt[0] == 'm';
             receipt.KeptThrough = tables.TestClock is not null && !isMessage ? now.UnixMilliseconds + KeyLifetimeMs : 0;
             tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), receipt);

@@ -64,9 +64,8 @@ public sealed class RepeatedClockTests
             cluster, ("ticker", new StartTicking()), ("worker", new Employ()), ("poller", new StartPolling()), ("sleeper", new Sleep()));
         await UntilWorkerIsPaidAsync(cluster);
         await cluster.SucceedsAsync("outbox", "pause", "--timers");
-        await HostCluster.UntilAsync(() => cluster.OnCoreAsync(1, core => core.Replicas.Actors.All(each =>
-            each.Engine.State.Machine is not Actors.StateMachines.IOwingMachine owing
-            || owing.ReadQueues(default).All(queue => queue.Name == "$timers" || queue.Pending == 0))));
+        await HostCluster.UntilAsync(async () => JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["queues"]!.AsArray()
+            .All(queue => $"{queue!["name"]}" == "$timers" || (long)queue["pending"]! == 0));
         Array.ForEach(hasTimers ? [] : lines, line => line.Remove("timers"));
 
         Assert.StartsWith("2 changed, 2 unchanged", await ImportAsync(cluster, lines), StringComparison.Ordinal);
@@ -93,6 +92,25 @@ public sealed class RepeatedClockTests
 
         await UntilWorkerIsPaidAsync(cluster);
         Assert.Equal((2 * Clerk.Bills, Clerk.Bills), (_charges.Count, _charges.Distinct().Count()));
+    }
+
+    [Fact]
+    public async Task A_worker_whose_put_back_is_taken_back_by_a_live_export_ignores_the_repeats()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        JsonObject[] lines = await BackUpAsync(cluster, ("ticker", new Link(Clerk.Bills, IsFirst: true)), ("worker", new Employ()));
+        await UntilWorkerIsPaidAsync(cluster);
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
+        JsonObject live = JsonNode.Parse(await cluster.SucceedsAsync("entities", "export", "clerk", "--prefix", "worker"))!.AsObject();
+        live["state"]!["billed"] = 1;
+
+        await ImportAsync(cluster, lines);
+        await ImportAsync(cluster, [live]);
+        await cluster.SucceedsAsync("outbox", "resume", "--timers");
+
+        await cluster.EntitiesOf(1).States<ClerkState>().WaitUntilAsync("ticker", state => state.HasEnded).WaitAsync(CommandLine.Patience);
+        await HostCluster.UntilAsync(async () => (long)JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["pending"]! == 0);
+        Assert.Equal(Clerk.Bills, _charges.Count);
     }
 
     private static Task UntilWorkerIsPaidAsync(HostCluster cluster) =>
@@ -175,6 +193,8 @@ public sealed class RepeatedClockTests
     {
         public bool IsEmployed { get; set; }
 
+        public bool HasEnded { get; set; }
+
         public int Billed { get; set; }
 
         public int Paid { get; set; }
@@ -217,6 +237,7 @@ public sealed class RepeatedClockTests
                 Handle(new Tick());
             }
 
+            State.HasEnded = link.Left == 0;
             if (link.Left > 0)
             {
                 SetTimer("link", TimeSpan.Zero, new Link(link.Left - 1));
