@@ -84,6 +84,13 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
         }
 
+        if (outcome.PutBack is { Sent.Count: > 0 } && machineVersion is > 1 and < EntityRequests.KeptLettersVersion)
+        {
+            // No receiver would handle them.
+            outcome.PutBack = outcome.PutBack.Clone();
+            outcome.PutBack.Sent.Clear();
+        }
+
         // A repair that names the present version edits the present state. Any other may take a put-back back.
         bool mayTakeBack = marks.Restores.WasPutBack && !(Repair.HasVersion && version != 0);
         if ((Repair.StateClock != 0 || mayTakeBack) && machineVersion >= EntityRequests.KeptLettersVersion)
@@ -105,7 +112,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     /// <summary>Other entities may count a timer's firings, so one that has gone on is a difference unless its work may be done twice.</summary>
     private bool HasSameContents(ulong version)
     {
-        if (Repair.PutBack is null || Repair.SameAtVersion != version)
+        if (Repair.PutBack is null or { Sent.Count: > 0 } || Repair.SameAtVersion != version)
         {
             return Repair.PutBack is null;
         }

@@ -19,13 +19,14 @@ internal static class EntityContents
     private const string Collections = "collections";
     private const string Timers = "timers";
     private const string Awaited = "awaited";
+    private const string Sent = "sent";
 
     // A process's delay a second time, because it belongs to the state, and must keep its cause in a line whose timers were removed.
     private const string Delay = "delay";
 
     private const int ShownNameLength = 80;
 
-    public static string[] Members => [Collections, Timers, Awaited, Delay];
+    public static string[] Members => [Collections, Timers, Awaited, Sent, Delay];
 
     /// <summary>The members, each after a comma.</summary>
     public static string Write(PutBack contents)
@@ -47,11 +48,8 @@ internal static class EntityContents
                 Write(json, Delay, [Named(delay)]);
             }
 
-            if (contents.Awaited.Count > 0)
-            {
-                Write(json, Awaited, contents.Awaited.Select((work, place) => ($"{place:000} {work.Send.Message.Name}", (IMessage)work)));
-            }
-
+            Write(json, Awaited, contents.Awaited);
+            Write(json, Sent, contents.Sent);
             json.WriteEndObject();
         }
 
@@ -71,6 +69,7 @@ internal static class EntityContents
         contents.Timers.Add(contents.ReplacesTimers ? ReadEach(timers, Timers, ReadTimer) : []);
         contents.Timers.Add(!contents.ReplacesTimers && line.TryGetProperty(Delay, out JsonElement delay) ? ReadEach(delay, Delay, ReadTimer) : []);
         contents.Awaited.Add(line.TryGetProperty(Awaited, out JsonElement awaited) ? ReadEach(awaited, Awaited, ReadAwaited) : []);
+        contents.Sent.Add(line.TryGetProperty(Sent, out JsonElement sent) ? ReadEach(sent, Sent, ReadSent) : []);
         return Array.Exists(Members, member => line.TryGetProperty(member, out _)) ? contents : null;
     }
 
@@ -85,6 +84,14 @@ internal static class EntityContents
         }
 
         json.WriteEndObject();
+    }
+
+    private static void Write(Utf8JsonWriter json, string member, IList<AwaitedWork> all)
+    {
+        if (all.Count > 0)
+        {
+            Write(json, member, all.Select((work, place) => ($"{place:000} {work.Send.Message.Name}", (IMessage)work)));
+        }
     }
 
     private static void Write(Utf8JsonWriter json, CollectionEdits collection)
@@ -153,6 +160,9 @@ internal static class EntityContents
         AwaitedWork work = AwaitedWork.Parser.WithDiscardUnknownFields(discardUnknownFields: true).ParseFrom(member.Value.GetBytesFromBase64());
         return EntityRequests.IsValidInPutBack(work) ? work : throw new FormatException("It is incomplete.");
     }
+
+    private static AwaitedWork ReadSent(JsonProperty member) =>
+        ReadAwaited(member) is var work && EntityRequests.IsValidAsSent(work) ? work : throw new FormatException("It is no message.");
 
     private static TimerRow ReadTimer(JsonProperty member)
     {

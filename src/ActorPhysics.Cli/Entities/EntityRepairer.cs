@@ -132,10 +132,13 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         {
             return await SendOnceAsync(line, repair, cancellation);
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && repair.StateClock != 0)
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest
+            && repair is { StateClock: not 0 } or { PutBack.Sent.Count: > 0 })
         {
-            // A node of release 0.5.0 takes no clock.
-            return await SendOnceAsync(line, new Repair(repair) { StateClock = 0 }, cancellation);
+            // A node of release 0.5.0 takes neither.
+            var plain = new Repair(repair) { StateClock = 0 };
+            plain.PutBack?.Sent.Clear();
+            return await SendOnceAsync(line, plain, cancellation);
         }
     }
 

@@ -35,6 +35,7 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         ReplacesTimers = contents.ReplacesTimers,
         Timers = { contents.ReplacesTimers ? [] : contents.Timers },
         Awaited = { contents.Awaited },
+        Sent = { contents.Sent },
     };
 
     /// <summary>Puts into the <see cref="Head"/> what fits. Returns false if the rest needs <see cref="StageAsync"/>.</summary>

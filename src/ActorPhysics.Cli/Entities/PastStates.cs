@@ -51,7 +51,7 @@ internal sealed class PastStates
             WarnOfAwaited(entity.Row.Key);
         }
 
-        foreach (EntityCall sent in entity.Sent.DistinctBy(static each => each.Key))
+        foreach (EntityCall sent in entity.LostMessages.DistinctBy(static each => each.Key))
         {
             Console.Error.WriteLine(TerminalText.Escape(
                 $"check {sent.Key.ToStringUtf8()}: {sent.Message.Name} from {entity.Row.Key.ToStringUtf8()} was under way. "

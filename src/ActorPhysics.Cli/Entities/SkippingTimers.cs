@@ -12,7 +12,8 @@ internal sealed class SkippingTimers
     public void Count(PutBack? contents)
     {
         ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        if (contents is not null && (contents.Timers.Any(timer => timer.Due <= now) || contents.Awaited.Any(work => work.Send.HasEntity)))
+        if (contents is not null
+            && (contents.Timers.Any(timer => timer.Due <= now) || contents.Awaited.Concat(contents.Sent).Any(work => work.Send.HasEntity)))
         {
             Interlocked.Increment(ref _overdue);
         }
@@ -29,7 +30,7 @@ internal sealed class SkippingTimers
         if (_overdue > 0)
         {
             Console.Error.WriteLine(
-                $"{_overdue} entities repeat a timer or a question once they are put back. If that reaches entities that you put back too, run "
+                $"{_overdue} entities repeat a timer or a message once they are put back. If that reaches entities that you put back too, run "
                 + "'actorphysics outbox pause --timers' before the first import and resume after the last, or those can miss or double its work.");
         }
     }

@@ -18,9 +18,9 @@ internal static class RestoredWork
         message is { HeadStartMs: > 0, Item.Queue: OwedQueues.Messages }
         && (AwaitsUpgrade(view) || (view.Paused.Contains(OwedQueues.Timers) && JobMessages.IsContinuation(message.Item.Call.Message)));
 
-    /// <summary>A question from a line waits with the timers, so that an operator can first put back its receiver too.</summary>
+    /// <summary>A message or question from a line waits with the timers, so that an operator can first put back its receiver too.</summary>
     public static bool AwaitsImport(ShardView view, Attempt message) =>
-        message.Item is { FirstRun: { } firstRun } item && Questions.IsQuestion(item) && item.Since < firstRun.To
+        message.Item is { Queue: OwedQueues.Messages, FirstRun: { } firstRun } item && item.Since < firstRun.To
         && view.Paused.Contains(OwedQueues.Timers) && !message.Owner.SequenceEqual(item.Call.Key.Span);
 
     public static bool MustWait(ShardView view, Attempt firing, TimerRow timer)

@@ -13,8 +13,8 @@ namespace ActorPhysics.Entities.Migration;
 /// <param name="Clock">Of its shard in the backup.</param>
 internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer, ulong Clock)
 {
-    /// <summary>Its messages to other entities that were under way. No put-back sends them again.</summary>
-    public EntityCall[] Sent { get; init; } = [];
+    /// <summary>Its messages to other entities that were under way, and that the contents lack.</summary>
+    public EntityCall[] LostMessages { get; init; } = [];
 }
 
 /// <summary>Reads stored entities from a backup, without the application's code.</summary>
@@ -76,9 +76,10 @@ internal static class BackupStates
         }
 
         bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, headStarts, contents);
+        ulong nowMs = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter, tables.Clock)
         {
-            Sent = tables.Queues.Rows.Count == 0 ? [] : [.. ExportedRequests.ReadSent(tables, row.Key)],
+            LostMessages = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, row.Key, headStarts, contents, nowMs),
         };
     }
 

@@ -179,10 +179,12 @@ internal static class EntityRequests
     public static bool IsValidInPutBack(AwaitedWork work) =>
         work is { Id.Length: EffectIdBytes, Since: <= MaxTime, Send: { HasCancel: false, Questions.Count: 0 } } && IsValid(work.Send);
 
+    public static bool IsValidAsSent(AwaitedWork work) => IsValidInPutBack(work) && work.Send is { HasEntity: true, WantsAnswer: false };
+
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
-        if (LetterMarks.AreIn(command) || RepeatedWork.HasStateClock(command))
+        if (LetterMarks.AreIn(command) || RepeatedWork.ReachesReceivers(command))
         {
             return KeptLettersVersion;
         }
@@ -361,7 +363,8 @@ internal static class EntityRequests
 
     private static bool IsValid(PutBack back) =>
         back is { AsOf: <= MaxTime, KeepsTimersSince: <= MaxTime }
-        && back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack);
+        && back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack)
+        && back.Sent.All(IsValidAsSent);
 
     private static bool IsValid(PutBackPage page) =>
         page is { Token: not 0, Number: > 0 } && (page.Items is null || IsValid(page.Items))

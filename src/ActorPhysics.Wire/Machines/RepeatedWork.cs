@@ -47,12 +47,12 @@ internal static class RepeatedWork
         return HasSkippedPeriods(command.PutBackPage?.Timers) || HasSkippedPeriods(command.PutBackPage?.StagedTimers);
     }
 
-    /// <summary>Whether it needs <see cref="EntityRequests.KeptLettersVersion"/>.</summary>
-    public static bool HasStateClock(EntityRequest command)
+    /// <summary>Whether it has messages come again, which needs <see cref="EntityRequests.KeptLettersVersion"/>.</summary>
+    public static bool ReachesReceivers(EntityRequest command)
     {
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
-            if (command.Commit.Outcomes[i].HasStateClock)
+            if (command.Commit.Outcomes[i] is { HasStateClock: true } or { PutBack.Sent.Count: > 0 })
             {
                 return true;
             }

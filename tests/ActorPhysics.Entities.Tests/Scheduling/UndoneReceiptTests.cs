@@ -2,6 +2,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
@@ -115,12 +116,57 @@ public sealed class UndoneReceiptTests
         Assert.Equal(Verdict.Done, _shard.Handle(Repeat()));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_message_that_was_under_way_comes_again_for_a_receiver_that_lacks_it(bool putsBackWallet)
+    {
+        Assert.Empty(_shard.Plan());
+        _shard.Commit(Payer, Sending(Message(Wallet, "Refund")));
+        (PutBack line, ulong clock) = (ExportSent(_shard.Now, out EntityCall[] lost), _shard.Machine.Tables.Clock);
+        _shard.Handle(Assert.Single(_shard.Plan()));
+        Assert.Empty(_shard.Plan());
+        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
+        _shard.Wait(1000);
+
+        _shard.Commit(Payer, new Outcome { PutBack = line });
+        Assert.Empty(_shard.Plan());
+        PutBackWalletTo(putsBackWallet ? clock : _shard.Machine.Tables.Clock);
+        _shard.Paused = PausedQueues.None;
+        _shard.Wait(10_000);
+
+        Assert.Equal(putsBackWallet ? Verdict.Done : Verdict.Conflict, _shard.Handle(Assert.Single(_shard.Plan())));
+        Assert.Empty(lost);
+    }
+
+    [Fact]
+    public void A_message_that_was_under_way_is_held_in_another_cluster_and_named_after_a_day()
+    {
+        Assert.Empty(_shard.Plan());
+        _shard.Commit(Payer, Sending(Message(Wallet, "Refund")));
+        var other = new TestShard(EntityMachine.Definition.Version, incarnation: 8) { Now = _shard.Now + 1000 };
+
+        other.Commit(Payer, new Outcome { PutBack = ExportSent(_shard.Now, out _) });
+
+        Assert.Contains("Refund: Held", Assert.Single(other.Machine.ReadDead()).Reason, StringComparison.Ordinal);
+        Assert.Empty(ExportSent(_shard.Now + Receipts.KeyLifetimeMs, out EntityCall[] lost).Sent);
+        Assert.Equal(Wallet, Assert.Single(lost).Key.ToStringUtf8());
+    }
+
     [Fact]
     public void A_repeat_whose_handler_fails_can_be_given_up()
     {
         PutBackWalletTo(_clockBefore);
 
         Assert.Equal(Verdict.Done, _shard.Apply(Repeat().ToClose("It throws.")));
+    }
+
+    private PutBack ExportSent(ulong nowMs, out EntityCall[] lost)
+    {
+        var line = new PutBack();
+        var headStarts = new ExportedHeadStarts(_shard.State.MachineVersion, _shard.State.Time);
+        lost = ExportedMessages.ReadAll(_shard.Machine.Tables, ByteString.CopyFromUtf8(Payer), headStarts, line, nowMs);
+        return line;
     }
 
     private void PutBackWalletTo(ulong clock) => _shard.Commit(Wallet, new Outcome { PutBack = new PutBack(), StateClock = clock });

@@ -13,8 +13,8 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class ExportedRequests
 {
-    // They go into the commit of the state.
-    private const int MaxBytes = EntityRequests.MaxValueBytes;
+    /// <summary>They go into the commit of the state.</summary>
+    public const int MaxBytes = EntityRequests.MaxValueBytes;
 
     // It decides replicated state, so it cannot change.
     private const int MaxExamined = 4 * EntityRequests.MaxPageRows;
@@ -46,12 +46,6 @@ internal static class ExportedRequests
 
         return hasAll;
     }
-
-    /// <summary>The pending messages of an entity's handlers to other entities, which get no answer.</summary>
-    public static IEnumerable<EntityCall> ReadSent(EntityTables tables, ByteString entity) =>
-        from item in OwedListing.ReadPendingOf(tables, entity)
-        where item is { Queue: OwedQueues.Messages, Call.AnswerToken: 0 } && item.Call.Key != entity && WorkUnderWay.IsOfHandler(item.Call.Message)
-        select new EntityCall { Key = item.Call.Key, Message = new Message { Name = item.Call.Message.Name } };
 
     public static void PutBack(in EntityWrite write, PutBackRow row, IList<AwaitedWork> awaited)
     {
@@ -124,7 +118,7 @@ internal static class ExportedRequests
         return owners;
     }
 
-    private static OwedItem ItemOf(in EntityWrite write, AwaitedWork work)
+    public static OwedItem ItemOf(in EntityWrite write, AwaitedWork work)
     {
         bool isToItself = work.Send.HasEntity && EffectIds.OwnerOf(work.Send.Entity.Span) == work.Owner;
         Send send = isToItself ? new Send(work.Send) { Entity = write.Key } : work.Send;
@@ -161,7 +155,7 @@ internal static class ExportedRequests
         return comesBack && !item.IsUndone && ErasedWork.MarkOf(tables, entity.Span, item) <= (isRevived ? ErasedWork.Answered : 0);
     }
 
-    private static AwaitedWork ToExported(ByteString entity, OwedItem item)
+    public static AwaitedWork ToExported(ByteString entity, OwedItem item)
     {
         Send send = item.Queue == OwedQueues.Messages ? new Send { Entity = item.Call.Key } : new Send { Destination = item.Queue };
         send.Message = item.Call.Message;

@@ -118,6 +118,7 @@ internal sealed class PutBacksFeature : Feature
         row.PeriodDoubt = null;
         WorkUnderWay.Undo(write, back, row, hasStagedTimers);
         Save(write.Tables, write.Entity, row);
+        ExportedMessages.PutBack(write, back.Sent);
         ExportedRequests.PutBack(write, row, back.Awaited);
     }
 

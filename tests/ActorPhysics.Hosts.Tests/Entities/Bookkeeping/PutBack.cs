@@ -41,10 +41,9 @@ internal sealed class PutBack(Site site, Backup backup, Random random, Action<st
     /// <summary>Puts back the leases and their tenants in either order. Call while the timers are paused and no rent is under way.</summary>
     public async Task PutBackBothSidesAsync()
     {
-        CliResult leases = await site.ExportAsync(backup, "lease");
-        foreach (CliResult export in random.Shuffled([leases, await site.ExportAsync(backup, "tenant")]))
+        foreach (string type in random.Shuffled(["lease", "tenant"]))
         {
-            JsonObject[] lines = [.. LinesOf(export).Where(line => !leases.Errors.Contains($"check tenant/{line["id"]}:", StringComparison.Ordinal))];
+            JsonObject[] lines = [.. LinesOf(await site.ExportAsync(backup, type))];
             Array.ForEach(lines, line => log($"  {line["type"]}/{line["id"]}: {line["state"]!.ToJsonString()}"));
             CliResult import = await site.ImportAsync(lines.Select(line => line.ToJsonString()));
             Assert.True(import.ExitCode == 0, import.ToString());
