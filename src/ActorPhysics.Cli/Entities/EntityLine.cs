@@ -34,7 +34,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>The time of the backup in Unix milliseconds; 0 if the line has none.</summary>
     public ulong AsOf { get; init; }
 
-    /// <summary>The clock of the entity's shard in the backup; 0 if the line has none.</summary>
+    /// <summary>The shard's clock at the last message that the state has had; 0 if the line has none.</summary>
     public ulong Clock { get; init; }
 
     /// <summary>If the entity had begun again after an erasure: the clock of that.</summary>

@@ -10,7 +10,7 @@ namespace ActorPhysics.Entities.Migration;
 /// <param name="Row">With its key.</param>
 /// <param name="Contents">Its maps, lists and timers, and the requests whose answers it waits for.</param>
 /// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way or given up that the contents lack.</param>
-/// <param name="Clock">Of its shard in the backup.</param>
+/// <param name="Clock">See <see cref="UndoneReceipts.ClockOfState"/>.</param>
 internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool AwaitsAnswer, ulong Clock)
 {
     /// <summary>Its messages to other entities that were under way, and that the contents lack.</summary>
@@ -77,7 +77,7 @@ internal static class BackupStates
 
         bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, headStarts, contents);
         ulong nowMs = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter, tables.Clock)
+        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter, UndoneReceipts.ClockOfState(tables, row.Key.Span))
         {
             LostMessages = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, row.Key, headStarts, contents, nowMs),
         };

@@ -1,6 +1,7 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -22,9 +23,15 @@ public sealed class UndoneReceiptTests
         _shard.Commit(Wallet, new Outcome());
         _shard.Commit(Payer, Setting(Timer("pay", Start + 1000)));
         _payerLine = _shard.Export(Payer);
-        _clockBefore = _shard.Machine.Tables.Clock;
+
+        // An export from the archive repeats later erasures, which raises the shard's clock.
+        TestShard backup = _shard.Restart();
+        backup.Machine.Tables.RaiseClock((Start + 60_000) << StreamRequests.ClockCounterBits);
+        _clockBefore = UndoneReceipts.ClockOfState(backup.Machine.Tables, "wallet/b"u8);
         Assert.Equal(Verdict.Done, _shard.Handle(Fire()));
     }
+
+    private ulong ClockOfWallet => UndoneReceipts.ClockOfState(_shard.Machine.Tables, "wallet/b"u8);
 
     [Fact]
     public void The_wallet_gets_the_credit_again_if_both_are_put_back_and_only_once()
@@ -40,7 +47,7 @@ public sealed class UndoneReceiptTests
     [Fact]
     public void A_state_from_the_very_moment_after_the_credit_ignores_it()
     {
-        PutBackWalletTo(_shard.Machine.Tables.Clock);
+        PutBackWalletTo(ClockOfWallet);
 
         Assert.Equal(Verdict.Conflict, _shard.Handle(Repeat()));
     }
@@ -48,7 +55,7 @@ public sealed class UndoneReceiptTests
     [Fact]
     public void A_put_back_that_is_taken_back_undoes_nothing()
     {
-        ulong after = _shard.Machine.Tables.Clock;
+        ulong after = ClockOfWallet;
         PutBackWalletTo(_clockBefore);
         PutBackWalletTo(after);
 
@@ -58,7 +65,7 @@ public sealed class UndoneReceiptTests
     [Fact]
     public void A_state_that_has_had_the_first_time_ignores_it_although_it_lacks_the_second()
     {
-        ulong afterFirst = _shard.Machine.Tables.Clock;
+        ulong afterFirst = ClockOfWallet;
         PutBackWalletTo(_clockBefore);
         _shard.Handle(Repeat());
         PutBackWalletTo(afterFirst);
@@ -78,9 +85,9 @@ public sealed class UndoneReceiptTests
     [Fact]
     public void A_state_from_between_two_put_backs_has_the_history_of_the_first()
     {
-        ulong after = _shard.Machine.Tables.Clock;
+        ulong after = ClockOfWallet;
         PutBackWalletTo(_clockBefore);
-        ulong between = _shard.Machine.Tables.Clock;
+        ulong between = ClockOfWallet;
         PutBackWalletTo(after);
         PutBackWalletTo(between);
 
@@ -111,7 +118,7 @@ public sealed class UndoneReceiptTests
     public void A_state_from_after_a_put_back_still_lacks_the_credit()
     {
         PutBackWalletTo(_clockBefore);
-        PutBackWalletTo(_shard.Machine.Tables.Clock);
+        PutBackWalletTo(ClockOfWallet);
 
         Assert.Equal(Verdict.Done, _shard.Handle(Repeat()));
     }
@@ -123,7 +130,7 @@ public sealed class UndoneReceiptTests
     {
         Assert.Empty(_shard.Plan());
         _shard.Commit(Payer, Sending(Message(Wallet, "Refund")));
-        (PutBack line, ulong clock) = (ExportSent(_shard.Now, out EntityCall[] lost), _shard.Machine.Tables.Clock);
+        (PutBack line, ulong clock) = (ExportSent(_shard.Now, out EntityCall[] lost), ClockOfWallet);
         _shard.Handle(Assert.Single(_shard.Plan()));
         Assert.Empty(_shard.Plan());
         _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
@@ -131,7 +138,7 @@ public sealed class UndoneReceiptTests
 
         _shard.Commit(Payer, new Outcome { PutBack = line });
         Assert.Empty(_shard.Plan());
-        PutBackWalletTo(putsBackWallet ? clock : _shard.Machine.Tables.Clock);
+        PutBackWalletTo(putsBackWallet ? clock : ClockOfWallet);
         _shard.Paused = PausedQueues.None;
         _shard.Wait(10_000);
 

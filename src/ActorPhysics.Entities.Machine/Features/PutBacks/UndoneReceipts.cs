@@ -31,6 +31,22 @@ internal static class UndoneReceipts
         receipt.HandledAt.Add(tables.Tick(context.Time));
     }
 
+    /// <summary>
+    /// The clock of an entity's state in a backup: that of its last message or repair, and at least 1. The shard's own would be too late, since
+    /// repeated erasures raise it.
+    /// </summary>
+    public static ulong ClockOfState(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        ulong clock = PutBacksFeature.Find(tables, entity)?.UndoneReceipts.LastOrDefault()?.To ?? 1;
+        byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, "m"u8);
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        {
+            clock = Math.Max(clock, Receipt.Parser.ParseFrom(row.Value).HandledAt.LastOrDefault());
+        }
+
+        return clock;
+    }
+
     public static void NoteRepair(in EntityWrite write, Outcome outcome)
     {
         if (!outcome.HasStateClock)
