@@ -90,8 +90,10 @@ internal sealed class Handler
 
     public Type Message { get; }
 
-    /// <summary>Whether its message says that its work does no harm under a second key.</summary>
-    public bool MayRunTwice => Message.IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false);
+    /// <summary>Whether its message, or the request that it answers, says that its work does no harm under a second key.</summary>
+    public bool MayRunTwice =>
+        (Message.Assembly == typeof(Answer<,>).Assembly && Message.GenericTypeArguments is [var request, ..] ? request : Message)
+        .IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false);
 
     /// <summary>Null if it returns nothing.</summary>
     public ValueCodec? Reply { get; }

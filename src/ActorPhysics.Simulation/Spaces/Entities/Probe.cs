@@ -45,13 +45,18 @@ internal sealed record ProbeCall(int Operation, int Step, ProbeAction Action) : 
 [MaySkipPeriods]
 internal sealed record ProbeTimer(int Setter, string Name);
 
-/// <summary>Without a subject, a restore would hold the calls that follow from it for an operator.</summary>
+/// <summary>
+/// Without a subject, a restore would hold the calls that follow from it for an operator. So it would without the attribute, since the handler
+/// reads the time and then chooses at random.
+/// </summary>
+[MaySkipPeriods]
 internal sealed record ProbeMessage(int Sender, int Index) : IHasSubject
 {
     string IHasSubject.Subject => $"{Index}";
 }
 
 /// <summary>A call to the simulated service, which answers with the negated number or refuses.</summary>
+[MaySkipPeriods]
 internal sealed record ProbeRequest(int Sender) : IRequest<int>
 {
     public const string Destination = "service";
