@@ -30,6 +30,12 @@ internal static class RestoredWork
             return true;
         }
 
+        // The skipped periods go by the log's time, which is that of the backup until the leader has logged another.
+        if (timer is not { PeriodMs: 0, Schedule: null } && HeadStart.AwaitsTime(view.Tables))
+        {
+            return true;
+        }
+
         return timer.Name == StepsFeature.DelayTimer && !view.HasLegacyKeys
             && RepeatedWaits.HoldsBack(view.Tables, firing.Owner, timer, view.ServingSince, view.Time, view.Paused.Contains);
     }

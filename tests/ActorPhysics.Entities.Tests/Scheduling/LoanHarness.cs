@@ -100,7 +100,7 @@ public abstract class LoanHarness
     {
         EntityTables tables = shard.Machine.Tables;
         TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
-        var now = new LogTime(shard.Now);
+        LogTime now = shard.State.Time;
         EntityMarks marks = timer is null ? default : EntityMarks.OfFiring(tables, entity.Span, timer, now);
         return marks with { Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, now) };
     }

@@ -85,6 +85,27 @@ public sealed class SkippedPeriodTests : LostHoursHarness
         Assert.All(OwedListing.ReadDead(shard.Machine.Tables), letter => Assert.Contains("'entities confirm'.", letter.Reason));
     }
 
+    [Theory]
+    [InlineData(Kind.Periodic)]
+    [InlineData(Kind.Cron)]
+    public async Task A_firing_that_was_queued_in_the_backup_is_not_judged_by_the_time_of_that(Kind kind)
+    {
+        TestShard shard = await OpenAsync(new Terms(kind));
+        shard.Wait(HourMs);
+        shard = shard.Restore(incarnation: 8);
+        shard.Now += 2 * HourMs;
+
+        // The leader begins before it has logged the time.
+        foreach (Attempt attempt in shard.Plan())
+        {
+            await DeliverAsync(shard, attempt);
+        }
+
+        await RunAsync(shard, MinuteMs, HourMs, HourMs, HourMs);
+
+        Assert.Equal([true, true, true, false], HoldsOf(shard));
+    }
+
     [Fact]
     public async Task A_calendar_counts_its_times_and_not_the_hours_between_them()
     {
