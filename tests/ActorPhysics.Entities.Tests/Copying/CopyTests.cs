@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Copying;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
@@ -130,6 +131,21 @@ public sealed partial class CopyTests
         Until(split.CopyPage);
 
         Assert.Empty(split.ReadPage(lagging));
+    }
+
+    [Fact]
+    public void A_copy_catches_up_with_changes_of_more_rows_than_a_usual_page_has()
+    {
+        TestHandoff split = NewSplit(pieceBytes: PageBuilder.MaxPageBytes);
+        string[] busy = [.. Enumerable.Range(1000, 400).Select(number => $"t/e{number}").Where(Moves).Take(100)];
+        Until(split.Offer);
+
+        Assert.Contains(Enumerable.Range(0, 50), _ =>
+        {
+            // That changes 200 rows with those of the feed. A large page has 128 beside those for catching up.
+            Array.ForEach(busy, entity => split.Giver.Commit(entity, new Outcome()));
+            return split.CopyPage();
+        });
     }
 
     [Fact]

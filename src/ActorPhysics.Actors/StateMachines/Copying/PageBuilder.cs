@@ -20,6 +20,9 @@ internal sealed class PageBuilder(RowTransit transit, int pageBytes)
     // Notes are short and lie side by side, so a page can look at more of them than of rows.
     private const int NotesPerRow = 4;
 
+    // The rows that a page adds for a copy that is behind, in steps. Only one page travels at a time, while the giver's commits overlap.
+    private const int MaxStepsToCatchUp = 12;
+
     private readonly RowPage _page = new();
     private int _bytes;
 
@@ -41,6 +44,11 @@ internal sealed class PageBuilder(RowTransit transit, int pageBytes)
         if (!beginsCopy && from.Changes > state.Position.Changes)
         {
             return null;
+        }
+
+        if (pageBytes == MaxPageBytes)
+        {
+            _rowsLeft += (int)Math.Clamp(state.Position.Changes - from.Changes, 0, MaxStepsToCatchUp * state.StepRows);
         }
 
         CopyPosition to = beginsCopy ? new(state.Position) { WalkFrom = ByteString.CopyFrom(transit.Layout.FirstMovingTable) } : from.Clone();
