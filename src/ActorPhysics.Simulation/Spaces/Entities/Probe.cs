@@ -41,22 +41,15 @@ internal sealed class NextProbeState : ProbeState
 /// <summary>A client's call, or a step of its transaction. The reply, and the text of a refusal, is the number of the handler run.</summary>
 internal sealed record ProbeCall(int Operation, int Step, ProbeAction Action) : IRequest<int>;
 
-/// <summary>Its work names no period, and no operator decides about held calls after a simulated restore.</summary>
-[MaySkipPeriods]
 internal sealed record ProbeTimer(int Setter, string Name);
 
-/// <summary>
-/// Without a subject, a restore would hold the calls that follow from it for an operator. So it would without the attribute, since the handler
-/// reads the time and then chooses at random.
-/// </summary>
-[MaySkipPeriods]
+/// <summary>Its subject keeps its key after a restore.</summary>
 internal sealed record ProbeMessage(int Sender, int Index) : IHasSubject
 {
     string IHasSubject.Subject => $"{Index}";
 }
 
 /// <summary>A call to the simulated service, which answers with the negated number or refuses.</summary>
-[MaySkipPeriods]
 internal sealed record ProbeRequest(int Sender) : IRequest<int>
 {
     public const string Destination = "service";

@@ -2,15 +2,20 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Backups;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Outbox;
 
 namespace ActorPhysics.Simulation.Spaces.Entities;
 
@@ -18,6 +23,8 @@ namespace ActorPhysics.Simulation.Spaces.Entities;
 internal sealed class ProbeWorkload : EntityWorkload
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan OperatorPause = TimeSpan.FromSeconds(1);
+    private static readonly DeadLetterFilter Held = new() { Reason = "Held: " };
 
     private readonly ProbeHistory _history;
     private ProbeObservations _seen;
@@ -324,12 +331,37 @@ internal sealed class ProbeWorkload : EntityWorkload
                 await InsistAsync(client, () => AttemptAsync(client, keyed)).ConfigureAwait(false);
             }
 
-            await CheckAsync(client).ConfigureAwait(false);
+            Task check = CheckAsync(client);
+            Spawn(client, check);
+            await ReleaseHeldCallsAsync(client, until: check).ConfigureAwait(false);
         });
         string where = $"after the restore of {backup}, ";
         Judgement judgement = JudgeAt(cluster.Now, where);
         Evidence[] stalled = stall is null ? [] : [new Evidence(Symptom.Unanswered, InvariantNames.Liveness, where + stall, cluster.Now.SinceBeginning)];
         return new Judgement([.. cluster.Evidence, .. judgement.Evidence, .. stalled], judgement.Undecided);
+    }
+
+    /// <summary>A probe chooses at random, so a restore holds some of its calls. The operator forces them, and no other dead letter.</summary>
+    private async Task ReleaseHeldCallsAsync(EntityClient client, Task until)
+    {
+        ActorPhysicsClient connection = TestAccess.ConnectionOf(client);
+        while (!until.IsCompleted)
+        {
+            await DelayAsync(client, OperatorPause).ConfigureAwait(false);
+            await TryAsync(ReleaseAsync()).ConfigureAwait(false);
+        }
+
+        async Task ReleaseAsync()
+        {
+            foreach ((GroupId group, OutboxPage page) in await OutboxClient.ReadAllAsync(connection, most: 0).ConfigureAwait(false))
+            {
+                if (page.DeadCount > 0)
+                {
+                    RequeueResult result = await new OutboxClient(connection, group).RequeueMatchingAsync(Held, force: true).ConfigureAwait(false);
+                    Tally.Add("HeldCallReleased", (int)result.Requeued);
+                }
+            }
+        }
     }
 
     /// <summary>Clocks are read in whole milliseconds, and a node that follows its peers rounds twice.</summary>
