@@ -91,6 +91,12 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
             { PutBackPage: { } page } => PutBacksFeature.Apply(Tables, context, request.Key.Span, page),
             _ => OutboxWorkFeature.Answer(Tables, context, request.Key, request.Answer),
         };
+        if (verdict == Verdict.Done && request.Close is { } closed && KeptLetters.IsClosedByErased(Tables, context, request.Key.Span, closed))
+        {
+            result.Write([(byte)verdict, KeptLetters.ClosedByErased]);
+            return MachineOutcome.Done;
+        }
+
         return verdict == Verdict.Unspecified ? Refused(result) : Done(verdict, result);
     }
 

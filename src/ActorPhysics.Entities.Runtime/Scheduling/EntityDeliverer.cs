@@ -112,6 +112,18 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         }
     }
 
+    /// <param name="last">Of the attempt that gives the message up.</param>
+    /// <param name="verdict">What the receiver's shard has answered to <see cref="Attempt.ToClose"/>.</param>
+    public static AttemptResult ResultOfClose(Attempt attempt, AttemptResult last, ReadOnlySpan<byte> verdict) => (Verdict)verdict[0] switch
+    {
+        Verdict.Done => GiveUp(last.Settlement.Reason, last.Settlement.IsRefusedByErased || verdict is [_, KeptLetters.ClosedByErased]),
+
+        // The next attempt fetches the reply.
+        Verdict.Conflict when Questions.IsQuestion(attempt.Item) => AttemptResult.Postponed(),
+        Verdict.Conflict => AttemptResult.Done(),
+        _ => ResultOf(attempt, new CallReply { Kind = ReplyKind.TooOld }),
+    };
+
     /// <summary>The refusal may be that of an earlier attempt which gave the message up, and whose end was lost.</summary>
     private static string DescribeRefusal(OwedItem item, string reason) => reason switch
     {
@@ -275,15 +287,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             EntityRequest close = attempt.ToClose(last.Settlement.Reason);
             Reply<ReadOnlyMemory<byte>> verdict =
                 await caller.AskShardAsync(close, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
-            return (Verdict)verdict.Result.Span[0] switch
-            {
-                Verdict.Done => GiveUp(last.Settlement.Reason, last.Settlement.IsRefusedByErased),
-
-                // The next attempt fetches the reply.
-                Verdict.Conflict when Questions.IsQuestion(attempt.Item) => AttemptResult.Postponed(),
-                Verdict.Conflict => AttemptResult.Done(),
-                _ => ResultOf(attempt, new CallReply { Kind = ReplyKind.TooOld }),
-            };
+            return ResultOfClose(attempt, last, verdict.Result.Span);
         }
         catch (Exception fault)
         {

@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Types;
 /// <summary>What today's time has done to repeated work.</summary>
 internal enum ClockEffect
 {
-    /// <summary>It has changed nothing that a key follows from, or that is unknown.</summary>
+    /// <summary>No change is known in anything that a key follows from.</summary>
     None,
 
     /// <summary>A request of the first time is missing.</summary>

@@ -184,7 +184,7 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
-        if (LetterMarks.AreIn(command) || RepeatedWork.ReachesReceivers(command))
+        if (LetterMarks.AreIn(command) || RepeatedWork.RepeatsMessages(command))
         {
             return KeptLettersVersion;
         }

@@ -47,8 +47,8 @@ internal static class RepeatedWork
         return HasSkippedPeriods(command.PutBackPage?.Timers) || HasSkippedPeriods(command.PutBackPage?.StagedTimers);
     }
 
-    /// <summary>Whether it has messages come again, which needs <see cref="EntityRequests.KeptLettersVersion"/>.</summary>
-    public static bool ReachesReceivers(EntityRequest command)
+    /// <summary>Whether it has messages sent or handled again, which needs <see cref="EntityRequests.KeptLettersVersion"/>.</summary>
+    public static bool RepeatsMessages(EntityRequest command)
     {
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {

@@ -2,6 +2,7 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -45,6 +46,24 @@ public sealed class KeptLetterTests
 
         CallReply closed = Receipts.FirstReply(shard.Machine.Tables, "purse/ben"u8, new EntityRow(), attempt.ToOrigin(), out _)!;
         Assert.True(EntityDeliverer.ResultOf(attempt, closed).Settlement.IsRefusedByErased);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_last_attempt_without_a_reply_keeps_the_letter_only_if_its_receiver_is_erased(bool isErased)
+    {
+        var shard = new TestShard(EntityRequests.KeptLettersVersion);
+        shard.Commit(Sender, TestShard.Sending(new Send(TestShard.Message("purse/ben")) { Message = { Json = Payment } }));
+        shard.Commit("purse/ben", new Outcome { Deleted = true, Erases = isErased });
+        Attempt attempt = Assert.Single(shard.Plan());
+
+        byte[] verdict = shard.Apply(CommandKind.User, attempt.ToClose("No node answered.").ToByteArray());
+        shard.End(attempt, EntityDeliverer.ResultOfClose(attempt, AttemptResult.Failed("No node answered."), verdict));
+        Assert.Empty(shard.Plan());
+        shard.Commit(Sender, new Outcome { Deleted = true, Erases = true });
+
+        Assert.Equal(isErased ? Payment : ByteString.Empty, Assert.Single(OwedListing.ReadAll(shard.Machine.Tables)).Call.Message.Json);
     }
 
     [Fact]

@@ -14,6 +14,9 @@ internal static class KeptLetters
     /// <summary>In the field for the failure of a refusal.</summary>
     public const uint RefusedByErased = 3;
 
+    /// <summary>Follows the verdict of a command that closes a message.</summary>
+    public const byte ClosedByErased = 1;
+
     public const string Notice = " Its entity is erased, and it keeps its data until you requeue or drop it.";
 
     public static bool IsOne(OwedItem letter) => letter is { OutlastsErasure: true, AfterErasure: not 0 };
@@ -21,6 +24,11 @@ internal static class KeptLetters
     /// <summary>A later erasure of the receiver may have removed the reason from its receipt.</summary>
     public static bool IsRefusalOfErased(CallReply reply) =>
         reply is { Kind: ReplyKind.Refused } and ({ Failure: RefusedByErased } or { IsErased: true });
+
+    /// <summary>Whether the receipt of a message that was just closed is such a refusal. The last attempt may have had no reply.</summary>
+    public static bool IsClosedByErased(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> receiver, Origin message) =>
+        context.MachineVersion >= EntityRequests.KeptLettersVersion
+        && Receipts.Find(tables, receiver, message.Receipt.Span) is { } closed && IsRefusalOfErased(closed.Reply);
 
     /// <summary>Call before a message becomes a dead letter or gets its answer. Only another entity's refusal counts.</summary>
     public static void NoteEnd(in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end) =>

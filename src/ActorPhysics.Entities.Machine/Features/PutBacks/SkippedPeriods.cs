@@ -68,16 +68,17 @@ internal static class SkippedPeriods
         return Join(own, CancelledTimers.Take(write, timer));
     }
 
-    /// <summary>Call before a change of a timer is applied. A second call does no harm.</summary>
-    public static void NoteIfCancellation(in EntityWrite write, Outcome outcome, TimerRow change, OutcomeIds? ids)
-    {
-        string name = change.Name;
-        if (change.Message is not null || write.Context.MachineVersion < EntityRequests.KeptLettersVersion
-            || write.Tables.Catalog is { RestoredClock: 0, HasPutBacks: false } || outcome.Timers.Any(each => IsRenewal(outcome, each, name)))
-        {
-            return;
-        }
+    /// <summary>Whether any timer of the shard can have such periods, and <see cref="CancelledTimers"/> keeps them.</summary>
+    public static bool OutlastCancellation(in EntityWrite write) =>
+        write.Context.MachineVersion >= EntityRequests.KeptLettersVersion && write.Tables.Catalog is not { RestoredClock: 0, HasPutBacks: false };
 
+    /// <summary>The name of the firing timer if the outcome sets it again, which hands its periods on; otherwise null.</summary>
+    public static string? RenewedBy(Outcome outcome) =>
+        outcome.Timers.FirstOrDefault(timer => timer.Message is not null && IsFiringOf(outcome, timer.Name))?.Name;
+
+    /// <summary>Call before the change is applied. A second call adds what the outcome has given the timer in between.</summary>
+    public static void NoteCancellation(in EntityWrite write, Outcome outcome, string name, OutcomeIds? ids)
+    {
         TimeRange? skipped = TimerRows.Find(write.Tables, write.Entity, name) is { } former ? Before(write.Tables, write.Entity, former) : null;
         TimeRange? overdue = ids is not null && IsRepeated(ids) ? null : OfReplaced(write, name);
         CancelledTimers.Keep(write, name, IsFiringOf(outcome, name) ? ids?.Skipped ?? skipped : Join(skipped, overdue));
@@ -142,10 +143,6 @@ internal static class SkippedPeriods
         one is null || other is null ? one ?? other : Between(Math.Min(one.From, other.From), Math.Max(one.To, other.To));
 
     private static bool IsFiringOf(Outcome outcome, string timer) => outcome.Origin is { TimerToken: not 0 } firing && firing.Timer == timer;
-
-    /// <summary>A firing hands its periods to the timer that it sets in its own place.</summary>
-    private static bool IsRenewal(Outcome outcome, TimerRow timer, string name) =>
-        timer.Message is not null && timer.Name == name && IsFiringOf(outcome, name);
 
     private static bool IsRepeated(OutcomeIds ids) => HeadStart.LengthOf(ids.HeadStartMs) > 0 || ids.FirstRun is not null;
 

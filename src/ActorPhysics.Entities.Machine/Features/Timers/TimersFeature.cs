@@ -66,16 +66,26 @@ internal sealed class TimersFeature : Feature
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
+        bool keepsPeriods = outcome.Timers.Count > 0 && SkippedPeriods.OutlastCancellation(write);
+        string? renewed = keepsPeriods ? SkippedPeriods.RenewedBy(outcome) : null;
+
         // A handler may set a timer's successor before it cancels that timer.
-        for (int i = 0; i < outcome.Timers.Count; i++)
+        for (int i = 0; keepsPeriods && i < outcome.Timers.Count; i++)
         {
-            SkippedPeriods.NoteIfCancellation(write, outcome, outcome.Timers[i], ids);
+            if (outcome.Timers[i] is { Message: null, Name: var name } && name != renewed)
+            {
+                SkippedPeriods.NoteCancellation(write, outcome, name, ids);
+            }
         }
 
         for (int i = 0; i < outcome.Timers.Count; i++)
         {
             TimerRow timer = outcome.Timers[i];
-            SkippedPeriods.NoteIfCancellation(write, outcome, timer, ids);
+            if (keepsPeriods && timer.Message is null && timer.Name != renewed)
+            {
+                SkippedPeriods.NoteCancellation(write, outcome, timer.Name, ids);
+            }
+
             if (ids is not null && timer.Message is not null)
             {
                 ClockRepair.UseLogTime(timer, write.Context.Time);
