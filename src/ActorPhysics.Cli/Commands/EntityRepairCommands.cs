@@ -47,12 +47,17 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
     {
         var file = new Argument<string>("file") { Description = "JSON Lines, as 'entities export' prints them; - reads the standard input." };
         const string Description = "Set or put back many entities. Example: actorphysics entities import wallets.jsonl --dry-run";
-        var command = new Command("import", Description) { file, _force, _convert, _withErased, _dryRun };
+        var keepTimers = new Option<bool>("--keep-timers-running")
+        {
+            Description = "Do not pause the timers, because the entities in the file send nothing to each other.",
+        };
+        var command = new Command("import", Description) { file, _force, _convert, _withErased, _dryRun, keepTimers };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using Stream lines = Open(parsed.GetRequiredValue(file));
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
-            return await new EntityImport(RepairerOf(parsed, client)).RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
+            var import = new EntityImport(RepairerOf(parsed, client), mayPauseTimers: !parsed.GetValue(keepTimers));
+            return await import.RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
     }

@@ -58,24 +58,34 @@ internal static class PauseCommands
                 return (survey with { Gap = survey.Gap ?? NoGroup }).ReportGap();
             }
 
-            GroupId[] left = [.. pages.Where(page => !control.IsInForce(page.Value.Paused)).Select(page => page.Key)];
+            KeyValuePair<GroupId, OutboxPage>[] left = [.. pages.Where(page => StepsOf(control, page.Value.Paused) is not [])];
             if (left is [])
             {
                 Print(control, changed.Count, [.. pages.Select(page => page.Value)], parsed.GetValue(scope.Json));
                 return survey.ReportGap();
             }
 
-            foreach (GroupId group in left)
+            foreach ((GroupId group, OutboxPage page) in left)
             {
-                var outbox = new OutboxClient(client, group);
-                Task sent = control.IsPaused ? outbox.PauseAsync(control.Queue, cancellation) : outbox.ResumeAsync(control.Queue, cancellation);
-                await sent.ConfigureAwait(false);
+                await new OutboxClient(client, group).ApplyAsync(StepsOf(control, page.Paused), cancellation).ConfigureAwait(false);
                 changed.Add(group);
             }
         }
 
         await Console.Error.WriteLineAsync("The groups or their pauses keep changing. Run the command again.").ConfigureAwait(false);
         return ExitCodes.Failed;
+    }
+
+    /// <summary>An operator who pauses or resumes the timers takes them over from an import.</summary>
+    private static List<SetPaused> StepsOf(SetPaused control, PausedQueues paused)
+    {
+        List<SetPaused> steps = control.IsInForce(paused) ? [] : [control];
+        if (control.Queue == OwedQueues.Timers)
+        {
+            steps.AddRange(ImportMarks.In(paused).Select(mark => ImportMarks.Remove(mark, paused)));
+        }
+
+        return steps;
     }
 
     private static void Print(SetPaused control, int changed, OutboxPage[] pages, bool isJson)

@@ -36,12 +36,13 @@ internal sealed class EntityExport(ByteString prefix)
     {
         bool hasAll = true;
         var skipping = new SkippingTimers();
+        var repeating = new RepeatingLines();
         foreach (ByteString key in BackupStates.Read(backup, prefix, PrintWhole))
         {
             PastStates.WarnOfUnsettled(key);
         }
 
-        skipping.AdviseToPause();
+        repeating.AdviseOneImport();
         skipping.Warn();
         Console.Error.WriteLine($"{Count} entities exported");
         return hasAll;
@@ -49,6 +50,7 @@ internal sealed class EntityExport(ByteString prefix)
         void PrintWhole(BackupEntity entity)
         {
             skipping.Count(entity.Contents);
+            repeating.Count(entity.Contents);
             if (PastStates.LineOf(entity, backup) is { } line)
             {
                 Print(line);

@@ -10,7 +10,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Cli.Entities;
 
 /// <summary>Puts the entities of a JSON Lines file. A bad line is named, and the others go on.</summary>
-internal sealed class EntityImport(EntityRepairer repairer)
+/// <param name="mayPauseTimers">False if the operator wants them to keep running.</param>
+internal sealed class EntityImport(EntityRepairer repairer, bool mayPauseTimers)
 {
     private const int LinesPerReport = 10_000;
     private const int StepsPerReport = 500;
@@ -27,6 +28,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
     // Of the blocked lines, or in a dry run of all that take or give up a unique value.
     private readonly ConcurrentQueue<PlannedLine> _plans = [];
     private readonly SkippingTimers _skipping = new();
+    private readonly RepeatingLines _repeating = new();
     private long _blockedBytes;
     private int _bytesUnderWay;
     private long _changed;
@@ -40,12 +42,14 @@ internal sealed class EntityImport(EntityRepairer repairer)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         long fileBytes = file.CanSeek ? file.Length : 0;
+        var repeats = new ImportedRepeats(repairer.Caller, mayPauseTimers && !repairer.IsDryRun && RepeatingLines.MayBeAmongOthers(file));
         var lines = new ByteLines(file);
         try
         {
             foreach ((long number, EntityLine line) in ReadLines(lines))
             {
                 cancellation.ThrowIfCancellationRequested();
+                await repeats.PrepareForAsync(line, cancellation);
                 _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.Bytes, lines.Position));
                 _bytesUnderWay += line.Bytes;
                 repairer.Pace.OnLineBegun();
@@ -59,6 +63,11 @@ internal sealed class EntityImport(EntityRepairer repairer)
 
             await PlanBlockedAsync(cancellation);
             await FollowPlansAsync(cancellation);
+            if (await repeats.FinishAsync(cancellation))
+            {
+                _repeating.AdviseOneImport();
+            }
+
             return _bad == 0;
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException && cancellation.IsCancellationRequested)
@@ -75,12 +84,8 @@ internal sealed class EntityImport(EntityRepairer repairer)
                 Refuse(number, $"{line.Key.ToStringUtf8()}: {refusal}");
             }
 
-            if (repairer.IsDryRun)
-            {
-                _skipping.AdviseToPause();
-            }
-
             _skipping.Warn();
+            repeats.WarnIfPaused();
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
         }
     }
@@ -249,7 +254,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
         {
             RepairPlan? plan = repairer.IsDryRun ? await repairer.PlanAsync(line, cancellation) : null;
             bool isChanged = repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation);
-            _skipping.Count(isChanged ? line.Contents : null);
+            CountWork(isChanged ? line.Contents : null);
             if (plan is { Claims.Count: > 0 } or { Freed.Count: > 0 })
             {
                 _plans.Enqueue(new PlannedLine(number, line.Key, plan));
@@ -261,13 +266,19 @@ internal sealed class EntityImport(EntityRepairer repairer)
         }
         catch (RefusedException refusal) when (refusal.IsValueTaken && TryReserveRetry(line))
         {
-            _skipping.Count(line.Contents);
+            CountWork(line.Contents);
             _blocked[number] = (line, refusal.Message);
         }
         catch (Exception fault) when (fault is RefusedException or EntityException)
         {
             Refuse(number, $"{line.Key.ToStringUtf8()}: {fault.Message}");
         }
+    }
+
+    private void CountWork(PutBack? contents)
+    {
+        _skipping.Count(contents);
+        _repeating.Count(contents);
     }
 
     private void Count(ByteString key, bool isChanged)

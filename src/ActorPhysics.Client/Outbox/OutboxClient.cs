@@ -69,6 +69,15 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     /// <inheritdoc cref="PauseAsync"/>
     public Task ResumeAsync(string? queue, CancellationToken cancellation = default) => Orders(cancellation).SetPausedAsync(queue, isPaused: false);
 
+    /// <summary>Applies the controls in their order.</summary>
+    internal async Task ApplyAsync(IEnumerable<SetPaused> controls, CancellationToken cancellation)
+    {
+        foreach (SetPaused control in controls)
+        {
+            await Orders(cancellation).SetPausedAsync(control.Queue, control.IsPaused).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>The groups that have an outbox, each with the way to read it.</summary>
     /// <returns>Readers, each of which returns null if its group has ended meanwhile, as in a merge.</returns>
     internal static async Task<List<(GroupId Group, Func<Task<OutboxPage?>> Read)>> FindAllAsync(

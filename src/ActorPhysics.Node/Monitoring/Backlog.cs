@@ -59,7 +59,10 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         QueueStatus[] late = [.. All.Where(queue => !queue.IsPaused && queue.AgeAt(Now) >= LateAfter).OrderBy(queue => queue.Oldest)];
         string[] full = [.. All.Select(queue => queue.Name).Where(name => isFull?.Invoke(name) == true)];
         string?[] notices =
-            [Pauses(), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters()];
+        [
+            Import(), Pauses([.. Paused.Names]), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness),
+            Erasures(), DeadLetters(),
+        ];
         return [.. notices.OfType<string>()];
     }
 
@@ -79,11 +82,14 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
     private static string? Fullness(string[] full) => full is [] ? null
         : $"The backlog of {Few(full)} has reached its limit. Whatever would add to it waits: mend or resume the destination.";
 
-    private string? Pauses() => Paused switch
+    private string? Import() => !Paused.Contains(OwedQueues.Timers) || !ImportMarks.In(Paused).Any() ? null
+        : "An import has paused the timers. If it was interrupted, run it again, or give it up with 'actorphysics outbox resume --timers'.";
+
+    private string? Pauses(string[] names) => Paused.ByDefault switch
     {
-        { IsEmpty: true } => null,
-        { ByDefault: false } => $"Delivery to {Few(Paused.Exceptions)} is paused. 'actorphysics outbox resume NAME' lets it go on.",
-        _ => $"It is held: its timers, calls and effects are paused{(Paused.Exceptions.IsEmpty ? "" : $", except {Few(Paused.Exceptions)}")}. "
+        false when names is [] => null,
+        false => $"Delivery to {Few(names)} is paused. 'actorphysics outbox resume NAME' lets it go on.",
+        true => $"It is held: its timers, calls and effects are paused{(names is [] ? "" : $", except {Few(names)}")}. "
             + "'actorphysics outbox resume --all' lets them go on. After a restore, first compare them with the receivers' records.",
     };
 

@@ -12,6 +12,9 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
 
     public bool IsEmpty => !ByDefault && Exceptions.IsEmpty;
 
+    /// <summary>The exceptions that are queues, and no <see cref="ImportMarks"/>.</summary>
+    public IEnumerable<string> Names => Exceptions.Where(name => !ImportMarks.IsOne(name));
+
     public bool Contains(string queue) => queue != OwedQueues.Messages && ByDefault != Exceptions.Contains(queue);
 
     public PausedQueues With(string queue, bool isPaused) =>
@@ -20,7 +23,7 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
     /// <summary>Sums the parts by name, adds the queues that are paused by name although they are empty, and marks all paused ones.</summary>
     public ImmutableArray<QueueStatus> Describe(IEnumerable<QueueStatus> parts)
     {
-        IEnumerable<QueueStatus> named = Exceptions.Select(name => new QueueStatus(name, Pending: 0, Dead: 0, Oldest: null));
+        IEnumerable<QueueStatus> named = Names.Select(name => new QueueStatus(name, Pending: 0, Dead: 0, Oldest: null));
         return [.. QueueStatus.Sum(parts.Concat(named)).Select(queue => queue with { IsPaused = Contains(queue.Name) })];
     }
 

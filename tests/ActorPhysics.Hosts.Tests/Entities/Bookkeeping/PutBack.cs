@@ -38,13 +38,28 @@ internal sealed class PutBack(Site site, Backup backup, Random random, Action<st
         Assert.True(import.ExitCode == 0, import.ToString());
     }
 
-    /// <summary>Puts back the leases and their tenants in either order. Call while the timers are paused and no rent is under way.</summary>
+    /// <summary>Puts back the leases and their tenants in either order, as one file or as two within a pause. No rent may be under way.</summary>
     public async Task PutBackBothSidesAsync()
     {
+        bool isOneFile = random.OneIn(2);
+        List<JsonObject[]> files = [];
         foreach (string type in random.Shuffled(["lease", "tenant"]))
         {
-            JsonObject[] lines = [.. LinesOf(await site.ExportAsync(backup, type))];
-            Array.ForEach(lines, line => log($"  {line["type"]}/{line["id"]}: {line["state"]!.ToJsonString()}"));
+            files.Add([.. LinesOf(await site.ExportAsync(backup, type))]);
+            Array.ForEach(files[^1], line => log($"  {line["type"]}/{line["id"]}: {line["state"]!.ToJsonString()}"));
+        }
+
+        if (isOneFile)
+        {
+            files = [[.. files.SelectMany(lines => lines)]];
+        }
+        else
+        {
+            await site.OutboxAsync("pause", "--timers");
+        }
+
+        foreach (JsonObject[] lines in files)
+        {
             CliResult import = await site.ImportAsync(lines.Select(line => line.ToJsonString()));
             Assert.True(import.ExitCode == 0, import.ToString());
         }

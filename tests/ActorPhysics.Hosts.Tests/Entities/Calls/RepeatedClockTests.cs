@@ -83,12 +83,8 @@ public sealed class RepeatedClockTests
         await using HostCluster cluster = await StartAsync(host);
         JsonObject[] lines = await BackUpAsync(cluster, ("ticker", new Link(Clerk.Bills, IsFirst: true)), ("worker", new Employ()));
         await UntilWorkerIsPaidAsync(cluster);
-        await cluster.SucceedsAsync("outbox", "pause", "--timers");
-        string file = await WriteAsync(cluster, lines);
-        Assert.Contains("outbox pause --timers", (await cluster.RunAsync("entities", "import", file, "--force", "--dry-run")).Errors);
 
         Assert.StartsWith("2 changed", await ImportAsync(cluster, lines), StringComparison.Ordinal);
-        await cluster.SucceedsAsync("outbox", "resume", "--timers");
 
         await UntilWorkerIsPaidAsync(cluster);
         Assert.Equal((2 * Clerk.Bills, Clerk.Bills), (_charges.Count, _charges.Distinct().Count()));
