@@ -56,8 +56,9 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         {
             await using Stream lines = Open(parsed.GetRequiredValue(file));
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
-            var import = new EntityImport(RepairerOf(parsed, client), mayPauseTimers: !parsed.GetValue(keepTimers));
-            return await import.RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
+            EntityRepairer repairer = RepairerOf(parsed, client);
+            var repeats = new ImportedRepeats(repairer, mayPauseTimers: !parsed.GetValue(keepTimers), ByteLines.CountObjects(lines));
+            return await new EntityImport(repairer, repeats).RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
     }

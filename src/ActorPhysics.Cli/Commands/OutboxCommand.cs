@@ -77,6 +77,12 @@ internal static class OutboxCommand
             Console.WriteLine("held: timers, calls and effects are paused, unless resumed by name, until 'actorphysics outbox resume --all'");
         }
 
+        if (ImportMarks.HoldMessages(page.Paused))
+        {
+            string end = ImportMarks.OwnTimers(page.Paused) ? "it ends" : "'actorphysics outbox resume --timers'";
+            Console.WriteLine($"import: the timers, and the messages of entities that were put back, wait until {end}");
+        }
+
         foreach (QueueStatus queue in page.Queues)
         {
             string age = queue.Oldest is null ? "" : $" (the oldest for {(long)queue.AgeAt(now).TotalSeconds} s)";

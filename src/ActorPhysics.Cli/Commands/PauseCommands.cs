@@ -76,13 +76,14 @@ internal static class PauseCommands
         return ExitCodes.Failed;
     }
 
-    /// <summary>An operator who pauses or resumes the timers takes them over from an import.</summary>
+    /// <summary>An operator who pauses the timers takes them over from an import. To resume them also ends its hold on messages.</summary>
     private static List<SetPaused> StepsOf(SetPaused control, PausedQueues paused)
     {
         List<SetPaused> steps = control.IsInForce(paused) ? [] : [control];
         if (control.Queue == OwedQueues.Timers)
         {
-            steps.AddRange(ImportMarks.In(paused).Select(mark => ImportMarks.Remove(mark, paused)));
+            IEnumerable<string> marks = control.IsPaused ? ImportMarks.OwnersIn(paused) : paused.Exceptions.Where(ImportMarks.IsOne);
+            steps.AddRange(marks.Select(mark => ImportMarks.Set(mark, isPresent: false, paused)));
         }
 
         return steps;

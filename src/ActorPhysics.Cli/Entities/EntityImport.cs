@@ -10,8 +10,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Cli.Entities;
 
 /// <summary>Puts the entities of a JSON Lines file. A bad line is named, and the others go on.</summary>
-/// <param name="mayPauseTimers">False if the operator wants them to keep running.</param>
-internal sealed class EntityImport(EntityRepairer repairer, bool mayPauseTimers)
+internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repeats)
 {
     private const int LinesPerReport = 10_000;
     private const int StepsPerReport = 500;
@@ -28,7 +27,6 @@ internal sealed class EntityImport(EntityRepairer repairer, bool mayPauseTimers)
     // Of the blocked lines, or in a dry run of all that take or give up a unique value.
     private readonly ConcurrentQueue<PlannedLine> _plans = [];
     private readonly SkippingTimers _skipping = new();
-    private readonly RepeatingLines _repeating = new();
     private long _blockedBytes;
     private int _bytesUnderWay;
     private long _changed;
@@ -42,14 +40,16 @@ internal sealed class EntityImport(EntityRepairer repairer, bool mayPauseTimers)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         long fileBytes = file.CanSeek ? file.Length : 0;
-        var repeats = new ImportedRepeats(repairer.Caller, mayPauseTimers && !repairer.IsDryRun && RepeatingLines.MayBeAmongOthers(file));
         var lines = new ByteLines(file);
+
+        // A read from a pipe cannot be cancelled, and the process then ends without it.
+        using CancellationTokenRegistration onInterrupt = cancellation.Register(repeats.WarnIfPaused);
         try
         {
-            foreach ((long number, EntityLine line) in ReadLines(lines))
+            foreach ((long number, EntityLine read, bool isOnly) in WithLookAhead(ReadLines(lines)))
             {
                 cancellation.ThrowIfCancellationRequested();
-                await repeats.PrepareForAsync(line, cancellation);
+                EntityLine line = await repeats.PrepareAsync(read, isOnly, cancellation);
                 _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.Bytes, lines.Position));
                 _bytesUnderWay += line.Bytes;
                 repairer.Pace.OnLineBegun();
@@ -63,12 +63,7 @@ internal sealed class EntityImport(EntityRepairer repairer, bool mayPauseTimers)
 
             await PlanBlockedAsync(cancellation);
             await FollowPlansAsync(cancellation);
-            if (await repeats.FinishAsync(cancellation))
-            {
-                _repeating.AdviseOneImport();
-            }
-
-            return _bad == 0;
+            return await repeats.FinishAsync(_changed + _unchanged + _bad, isPartial: _changed > 0 && _bad > 0, cancellation) && _bad == 0;
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException && cancellation.IsCancellationRequested)
         {
@@ -87,6 +82,24 @@ internal sealed class EntityImport(EntityRepairer repairer, bool mayPauseTimers)
             _skipping.Warn();
             repeats.WarnIfPaused();
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
+        }
+    }
+
+    /// <summary>Keeps the first line back until it knows whether that is the only one.</summary>
+    private static IEnumerable<(long Number, EntityLine Line, bool IsOnly)> WithLookAhead(IEnumerable<(long Number, EntityLine Line)> lines)
+    {
+        using IEnumerator<(long Number, EntityLine Line)> next = lines.GetEnumerator();
+        if (!next.MoveNext())
+        {
+            yield break;
+        }
+
+        (long number, EntityLine first) = next.Current;
+        bool hasMore = next.MoveNext();
+        yield return (number, first, !hasMore);
+        for (; hasMore; hasMore = next.MoveNext())
+        {
+            yield return (next.Current.Number, next.Current.Line, false);
         }
     }
 
@@ -278,7 +291,7 @@ internal sealed class EntityImport(EntityRepairer repairer, bool mayPauseTimers)
     private void CountWork(PutBack? contents)
     {
         _skipping.Count(contents);
-        _repeating.Count(contents);
+        repeats.Count(contents);
     }
 
     private void Count(ByteString key, bool isChanged)

@@ -43,6 +43,9 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <inheritdoc cref="BackupEntity.AwaitsAnswer"/>
     public bool LacksAwaited { get; init; }
 
+    /// <summary>Whether even an entity that equals the line is put back, so that what follows from its answers waits for the import.</summary>
+    public bool MustBePutBack { get; init; }
+
     public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
 
     public static string Write(BackupEntity entity, LogTime asOf) =>

@@ -102,7 +102,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             // The node checks the kinds before any page of items is sent.
             repair.PutBack = PagedPutBack.HeadOf(line.Contents);
             repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
-            repair.SameAtVersion = await ExplainAsync(new ContentsComparison(Caller, line.Key, cancellation).FindSameVersionAsync(line.Contents));
+            var comparison = new ContentsComparison(Caller, line.Key, cancellation);
+            repair.SameAtVersion = line.MustBePutBack ? 0 : await ExplainAsync(comparison.FindSameVersionAsync(line.Contents));
             await new PagedPutBack(Caller, line.Key, line.Contents).RequireSameKeysAsync(cancellation);
         }
 

@@ -3,52 +3,84 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Cli.Entities;
 
-/// <summary>
-/// Keeps the work that an import repeats from reaching entities that it has yet to put back, and warns where it cannot. Not thread-safe.
-/// </summary>
-/// <param name="pausesTimers">Whether the timers should stand still from the first put-back on.</param>
-internal sealed class ImportedRepeats(EntityCaller caller, bool pausesTimers)
+/// <summary>Keeps the work that an import repeats from reaching entities that it has yet to put back, and warns where it cannot.</summary>
+/// <param name="mayPauseTimers">False if the operator wants them to keep running.</param>
+/// <param name="fileLines">0 for a pipe.</param>
+internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTimers, long fileLines)
 {
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
 
+    private readonly RepeatingLines _repeating = new();
     private TimerPause? _pause;
+    private bool _putsBackSeveral;
     private bool _hasCheckedVersions;
+    private bool _hasWarnedOfPause;
 
-    /// <summary>Call before the line is sent.</summary>
+    private EntityCaller Caller => repairer.Caller;
+
+    /// <summary>Call before the line is sent, from one thread. Returns the line to send.</summary>
+    /// <param name="isOnlyLine">Whether the input has no other.</param>
     /// <exception cref="RequestException">The timers could not be paused.</exception>
-    public async ValueTask PrepareForAsync(EntityLine line, CancellationToken cancellation)
+    public async ValueTask<EntityLine> PrepareAsync(EntityLine line, bool isOnlyLine, CancellationToken cancellation)
     {
-        if (pausesTimers && _pause is null && line.Contents is not null)
+        if (line.Contents is null)
         {
-            _pause = new TimerPause(caller, line.Key);
-            await _pause.BeginAsync(cancellation);
+            return line;
         }
 
-        if (_hasCheckedVersions || !RepeatingLines.Repeats(line.Contents))
+        _putsBackSeveral = mayPauseTimers && !isOnlyLine;
+        if (mayPauseTimers && !repairer.IsDryRun && _pause is null)
         {
-            return;
+            _pause = isOnlyLine ? null : new TimerPause(Caller, line.Key, fileLines);
+            await (_pause?.BeginAsync(cancellation) ?? TimerPause.HoldIfPausedAsync(Caller, line.Key, cancellation));
         }
 
-        _hasCheckedVersions = true;
-        if (await HasOutdatedShardAsync(cancellation))
+        if (!_hasCheckedVersions && RepeatingLines.Repeats(line.Contents))
         {
-            await Console.Error.WriteLineAsync(
-                "Some shards do not run this release on all their nodes yet. Their entities send no message again that was under way at the "
-                + "backup, and ignore repeated ones although they are put back. Correct the states that such messages have reached.");
+            _hasCheckedVersions = true;
+            await WarnOfOutdatedShardsAsync(cancellation);
         }
+
+        return _putsBackSeveral && line.Contents.Awaited.Count > 0 ? line with { MustBePutBack = true } : line;
     }
 
-    /// <summary>Call once each line has been applied or refused. Returns false if it has found that the timers stay paused.</summary>
-    /// <exception cref="RequestException">The timers could not be resumed.</exception>
-    public async Task<bool> FinishAsync(CancellationToken cancellation) => _pause is null || await _pause.EndAsync(cancellation);
+    /// <inheritdoc cref="RepeatingLines.Count"/>
+    public void Count(PutBack? contents) => _repeating.Count(contents);
 
-    /// <summary>Call at any end of the import.</summary>
+    /// <summary>Call once each line has been applied or refused. Returns false if the pause has not lasted.</summary>
+    /// <param name="isPartial">Whether some entities were changed, and others refused.</param>
+    /// <exception cref="RequestException">The timers could not be resumed.</exception>
+    public async Task<bool> FinishAsync(long linesRead, bool isPartial, CancellationToken cancellation)
+    {
+        PauseEnd end = _pause is null ? PauseEnd.Resumed : await _pause.EndAsync(linesRead, cancellation);
+        if (end == PauseEnd.Broken)
+        {
+            await Console.Error.WriteLineAsync(
+                "An operator or a second run resumed the timers during the import, so its entities may have missed or doubled each other's "
+                + "work. Run the import again.");
+        }
+        else if (end == PauseEnd.Resumed && _putsBackSeveral && isPartial)
+        {
+            await Console.Error.WriteLineAsync(
+                "The timers do not wait for refused lines, whose entities may miss or double the work of the others. Once you have corrected "
+                + "them, import the whole file again.");
+        }
+        else if (end == PauseEnd.Resumed)
+        {
+            _repeating.AdviseOneImport();
+        }
+
+        return end != PauseEnd.Broken;
+    }
+
+    /// <summary>Call at any end of the import. Thread-safe.</summary>
     public void WarnIfPaused()
     {
-        if (_pause is { IsOwn: true })
+        if (_pause is { IsOwn: true } && !Interlocked.Exchange(ref _hasWarnedOfPause, true))
         {
             Console.Error.WriteLine(
                 "The timers of all entities stay paused, since only a part may be put back. Run the import again, or give it up with "
@@ -56,15 +88,20 @@ internal sealed class ImportedRepeats(EntityCaller caller, bool pausesTimers)
         }
     }
 
-    private async Task<bool> HasOutdatedShardAsync(CancellationToken cancellation)
+    private async Task WarnOfOutdatedShardsAsync(CancellationToken cancellation)
     {
-        ShardMap map = await caller.MapAsync(caller.Client.Options.RequestTimeout, cancellation);
+        ShardMap map = await Caller.MapAsync(Caller.Client.Options.RequestTimeout, cancellation);
         HashSet<GroupId> shards = [.. map.Shards.Select(shard => shard.Group)];
-        List<NodeReport> reports = await caller.Client.SurveyAsync(StatusPatience, cancellation);
+        List<NodeReport> reports = await Caller.Client.SurveyAsync(StatusPatience, cancellation);
 
         // A replica may lag, and a new shard has version 1 for a moment.
-        return reports.SelectMany(report => report.Status?.Groups ?? []).Where(status => shards.Contains(status.Group))
-            .GroupBy(status => status.Group, status => status.MachineVersion)
-            .Any(versions => versions.Max() is > 1 and < EntityRequests.KeptLettersVersion);
+        IEnumerable<int> versions = reports.SelectMany(report => report.Status?.Groups ?? []).Where(status => shards.Contains(status.Group))
+            .GroupBy(status => status.Group, (_, replicas) => replicas.Max(status => status.MachineVersion));
+        if (versions.Any(version => version is > 1 and < EntityRequests.KeptLettersVersion))
+        {
+            await Console.Error.WriteLineAsync(
+                "Some shards do not run this release on all their nodes yet. Their entities send no message again that was under way at the "
+                + "backup, and ignore repeated ones although they are put back. Correct the states that such messages have reached.");
+        }
     }
 }

@@ -1,201 +1,129 @@
-using System.Collections.Concurrent;
+using System.Globalization;
 using System.IO.Hashing;
 using ActorPhysics.Client;
-using ActorPhysics.Client.Outbox;
-using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Outbox;
-using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
 
 /// <summary>
-/// Keeps the timers of all entities paused during one import. Invariant: it resumes only what this import has paused, in this run or in an
-/// interrupted one. See docs/design/repair.md.
+/// Keeps the timers of all entities paused during one import, and holds the messages of those that it has put back. Invariant: it resumes only
+/// what this import has paused, in this run or in an interrupted one. See docs/design/repair.md.
 /// </summary>
-/// <param name="firstKey">Of the import's first line, by which a later run knows its mark.</param>
-internal sealed class TimerPause(EntityCaller caller, ByteString firstKey)
+/// <param name="firstKey">Of the import's first line that puts an entity back.</param>
+/// <param name="fileLines">0 for a pipe.</param>
+internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long fileLines)
 {
-    // A split or merge may move a pause to another group meanwhile.
-    private const int MaxRounds = 5;
-    private const int MaxShardsAtOnce = 16;
+    private readonly ShardPauses _shards = new(caller);
 
-    // A message may cause another one.
-    private const int HopsAwaited = 4;
+    // The number of lines follows it, so that a part of the file does not end the pause of the whole.
+    private readonly string _markPrefix = $"{ImportMarks.OwnerPrefix}{XxHash32.HashToUInt32(firstKey.Span):x8}-";
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan MaxWaitForMessages = TimeSpan.FromSeconds(10);
-
-    private readonly string _mark = $"{ImportMarks.Prefix}{XxHash32.HashToUInt32(firstKey.Span):x8}";
-
-    // The shards in which the end of the pause has found the mark.
+    // The shards in which the end has found a mark of this import.
     private readonly HashSet<GroupId> _marked = [];
 
     /// <summary>Whether a shard may have this import's mark.</summary>
     public bool IsOwn { get; private set; }
 
-    /// <exception cref="RequestException">A shard did not answer, or refused.</exception>
+    /// <summary>For an import of one entity, which pauses nothing. An operator who has paused the timers may put back its receivers next.</summary>
+    /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
+    public static async Task HoldIfPausedAsync(EntityCaller caller, ByteString key, CancellationToken cancellation)
+    {
+        if ((await new ShardPauses(caller, key).ChangeAsync(HoldIfPaused, cancellation)).Any(ImportMarks.HoldMessages))
+        {
+            await Console.Error.WriteLineAsync("The timers are paused, so the entity's messages to others wait until they resume.");
+        }
+    }
+
+    /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
     public async Task BeginAsync(CancellationToken cancellation)
     {
-        bool wereRunning = false;
-        await ChangeAsync(StepsToBegin, cancellation);
+        PausedQueues[] shards = await _shards.ChangeAsync(Pause, cancellation);
         if (IsOwn)
         {
             await Console.Error.WriteLineAsync("The timers of all entities are paused until the import ends.");
         }
 
-        if (wereRunning && !await TryAwaitMessagesAsync(cancellation))
+        if (!shards.All(ImportMarks.HoldMessages) && !await _shards.TryAwaitMessagesAsync(cancellation))
         {
             await Console.Error.WriteLineAsync(
                 "Messages from before the pause are still under way, as 'actorphysics outbox' shows. An entity of this import may get one "
                 + "ahead of its repeats. If that matters, run the import again once they have arrived.");
         }
 
-        List<SetPaused> StepsToBegin(GroupId shard, PausedQueues paused)
-        {
-            bool runs = !paused.Contains(OwedQueues.Timers);
-            if (!runs && !ImportMarks.In(paused).Any())
-            {
-                return [];
-            }
-
-            IsOwn = true;
-            wereRunning |= runs;
-            List<SetPaused> steps = paused.Exceptions.Contains(_mark) ? [] : [ImportMarks.Add(_mark, paused)];
-            return runs ? [.. steps, new SetPaused(OwedQueues.Timers, IsPaused: true)] : steps;
-        }
+        await _shards.ChangeAsync(HoldIfPaused, cancellation);
     }
 
-    /// <summary>Returns whether the timers run again.</summary>
-    /// <inheritdoc cref="BeginAsync" path="/exception"/>
-    public async Task<bool> EndAsync(CancellationToken cancellation)
+    /// <param name="linesRead">Of the whole input.</param>
+    /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
+    public async Task<PauseEnd> EndAsync(long linesRead, CancellationToken cancellation)
     {
-        if (!IsOwn)
-        {
-            return false;
-        }
-
-        PausedQueues[] shards = await ChangeAsync(StepsToEnd, cancellation);
-        if (shards.Any(paused => ImportMarks.In(paused).Any()))
+        bool hasLasted = (await _shards.ChangeAsync(static (_, _) => [], cancellation)).All(ImportMarks.HoldMessages);
+        PausedQueues[] shards = await _shards.ChangeAsync((shard, paused) => Resume(shard, paused, linesRead), cancellation);
+        IsOwn = false;
+        if (shards.Any(ImportMarks.OwnTimers))
         {
             await Console.Error.WriteLineAsync(
-                "The timers stay paused, because another import is running or was interrupted. Finish that one, or give it up with "
-                + "'actorphysics outbox resume --timers'.");
+                "The timers stay paused for an import that began with another line, or has more lines. If that one no longer runs, finish it, "
+                + "or give it up with 'actorphysics outbox resume --timers'.");
         }
-        else if (shards.Any(paused => paused.Contains(OwedQueues.Timers)))
+        else if (shards.Any(ImportMarks.HoldMessages))
         {
-            await Console.Error.WriteLineAsync("An operator has paused the timers too, so they wait for 'actorphysics outbox resume --timers'.");
+            await Console.Error.WriteLineAsync("The timers, and the messages of these entities, wait for 'actorphysics outbox resume --timers'.");
         }
 
-        IsOwn = false;
-        return !shards.Any(paused => paused.Contains(OwedQueues.Timers));
+        return !hasLasted ? PauseEnd.Broken : shards.Any(ImportMarks.HoldMessages) ? PauseEnd.Kept : PauseEnd.Resumed;
+    }
+
+    private static IEnumerable<SetPaused> HoldIfPaused(GroupId shard, PausedQueues paused) =>
+        paused.Contains(OwedQueues.Timers) ? [ImportMarks.Set(ImportMarks.Hold, isPresent: true, paused)] : [];
+
+    private IEnumerable<SetPaused> Pause(GroupId shard, PausedQueues paused)
+    {
+        SetPaused mark = ImportMarks.Set($"{_markPrefix}{fileLines}", isPresent: true, paused);
+        if (paused.Contains(OwedQueues.Timers))
+        {
+            IsOwn |= ImportMarks.OwnTimers(paused);
+            return ImportMarks.OwnTimers(paused) ? [mark] : [];
+        }
+
+        // A program that resumes the timers leaves the marks.
+        IsOwn = true;
+        IEnumerable<string> stale = paused.Exceptions.Where(name => ImportMarks.IsOne(name) && name != mark.Queue);
+        return [.. stale.Select(name => ImportMarks.Set(name, isPresent: false, paused)), mark, new SetPaused(OwedQueues.Timers, IsPaused: true)];
     }
 
     /// <summary>The last import to leave resumes the timers. Another may begin or end meanwhile, so each round judges that again.</summary>
-    private List<SetPaused> StepsToEnd(GroupId shard, PausedQueues paused)
+    private IEnumerable<SetPaused> Resume(GroupId shard, PausedQueues paused, long linesRead)
     {
-        bool isMarked = paused.Exceptions.Contains(_mark);
-        if (isMarked)
+        ILookup<bool, string> isFinished = ImportMarks.OwnersIn(paused).ToLookup(mark => IsFinished(mark, linesRead));
+        if (isFinished[true].Any())
         {
             _marked.Add(shard);
         }
 
-        var timers = new SetPaused(OwedQueues.Timers, IsPaused: ImportMarks.In(paused).Any(mark => mark != _mark));
-        List<SetPaused> steps = _marked.Contains(shard) && !timers.IsInForce(paused) ? [timers] : [];
-        return isMarked ? [.. steps, ImportMarks.Remove(_mark, paused)] : steps;
+        bool staysPaused = isFinished[false].Any();
+        return !_marked.Contains(shard) ? [] :
+        [
+            new SetPaused(OwedQueues.Timers, staysPaused),
+            ImportMarks.Set(ImportMarks.Hold, isPresent: staysPaused, paused),
+            .. isFinished[true].Select(mark => ImportMarks.Set(mark, isPresent: false, paused)),
+        ];
     }
 
-    /// <summary>Returns the pauses of the shards, once none needs a step.</summary>
-    private async Task<PausedQueues[]> ChangeAsync(Func<GroupId, PausedQueues, List<SetPaused>> stepsOf, CancellationToken cancellation)
-    {
-        for (int round = 0; round < MaxRounds; round++)
-        {
-            ConcurrentDictionary<GroupId, OutboxPage> pages = await ReadAsync(cancellation);
-            Dictionary<GroupId, List<SetPaused>> steps = pages.ToDictionary(page => page.Key, page => stepsOf(page.Key, page.Value.Paused));
-            GroupId[] left = [.. steps.Keys.Where(shard => steps[shard] is not [])];
-            if (left is [])
-            {
-                return [.. pages.Values.Select(page => page.Paused)];
-            }
+    private bool IsFinished(string mark, long linesRead) => mark.StartsWith(_markPrefix, StringComparison.Ordinal)
+        && long.TryParse(mark.AsSpan(_markPrefix.Length), CultureInfo.InvariantCulture, out long lines) && lines <= Math.Max(linesRead, fileLines);
+}
 
-            await TryInEachAsync(left, outbox => outbox.ApplyAsync(steps[outbox.Group], cancellation), cancellation);
-        }
+internal enum PauseEnd
+{
+    Resumed,
 
-        throw new RequestRefusedException(ResponseOutcome.Unavailable, "The shards or their pauses keep changing.");
-    }
+    /// <summary>An operator or another import still needs the pause.</summary>
+    Kept,
 
-    /// <summary>Clients may cause messages all the time, so it waits only for those that it has seen.</summary>
-    private async Task<bool> TryAwaitMessagesAsync(CancellationToken cancellation)
-    {
-        var deadline = new TimeLimit(caller.Clock, MaxWaitForMessages);
-        for (int hop = 0; hop < HopsAwaited; hop++)
-        {
-            var began = new LogTime((ulong)caller.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-            LogTime? oldest;
-            do
-            {
-                await Task.Delay(PollInterval, caller.Clock, cancellation);
-                oldest = (await ReadAsync(cancellation)).Values.SelectMany(page => page.Queues)
-                    .Where(queue => queue is { Name: OwedQueues.Messages, Pending: > 0 }).Min(queue => queue.Oldest);
-            }
-            while (oldest <= began && !deadline.IsPast);
-
-            if (oldest is null || oldest <= began)
-            {
-                return oldest is null;
-            }
-        }
-
-        return true;
-    }
-
-    private async Task<ConcurrentDictionary<GroupId, OutboxPage>> ReadAsync(CancellationToken cancellation)
-    {
-        ConcurrentDictionary<GroupId, OutboxPage> pages = [];
-        while (!await TryInEachAsync(await FindShardsAsync(cancellation), ReadOneAsync, cancellation))
-        {
-            pages.Clear();
-        }
-
-        return pages;
-
-        async Task ReadOneAsync(OutboxClient outbox) => pages[outbox.Group] = await outbox.ReadAsync(most: 0, cancellation);
-    }
-
-    /// <summary>The groups that serve the entities, once no keys are between two of them.</summary>
-    private async Task<GroupId[]> FindShardsAsync(CancellationToken cancellation)
-    {
-        TimeSpan timeout = caller.Client.Options.RequestTimeout;
-        var nothing = new Scan { Prefix = ByteString.CopyFromUtf8($"{ImportMarks.Prefix}/"), Limit = 1 };
-        await caller.MapAsync(timeout, cancellation);
-        IReadOnlyList<ShardAnswer> answers =
-            await caller.ScanAsync(EntityRequests.Encode(new EntityRequest { Scan = nothing }), ReadLevel.Strong, timeout, cancellation);
-        return [.. answers.Select(answer => answer.Shard.Group).Distinct()];
-    }
-
-    /// <summary>Returns false if a merge has ended one of the shards.</summary>
-    private async Task<bool> TryInEachAsync(GroupId[] shards, Func<OutboxClient, Task> action, CancellationToken cancellation)
-    {
-        var atOnce = new ParallelOptions { MaxDegreeOfParallelism = MaxShardsAtOnce, CancellationToken = cancellation };
-        try
-        {
-            await Parallel.ForEachAsync(shards, atOnce, async (shard, _) => await action(new OutboxClient(caller.Client, shard)));
-            return true;
-        }
-        catch (RequestException)
-        {
-            if (shards.Except(await FindShardsAsync(cancellation)).Any())
-            {
-                return false;
-            }
-
-            throw;
-        }
-    }
+    /// <summary>Somebody else resumed the timers before the last line.</summary>
+    Broken,
 }

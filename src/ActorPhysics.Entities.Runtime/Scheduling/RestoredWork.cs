@@ -18,10 +18,10 @@ internal static class RestoredWork
         message is { HeadStartMs: > 0, Item.Queue: OwedQueues.Messages }
         && (AwaitsUpgrade(view) || (view.Paused.Contains(OwedQueues.Timers) && JobMessages.IsContinuation(message.Item.Call.Message)));
 
-    /// <summary>A message or question from a line waits with the timers, so that an operator can first put back its receiver too.</summary>
+    /// <summary>What an entity sends after its put-back waits with the timers, since the import may yet put back the receiver.</summary>
     public static bool AwaitsImport(ShardView view, Attempt message) =>
-        message.Item is { Queue: OwedQueues.Messages, FirstRun: { } firstRun } item && item.Since < firstRun.To
-        && view.Paused.Contains(OwedQueues.Timers) && !message.Owner.SequenceEqual(item.Call.Key.Span);
+        message.Item.Queue == OwedQueues.Messages && ImportMarks.HoldMessages(view.Paused)
+        && !message.Owner.SequenceEqual(message.Item.Call.Key.Span) && PutBacksFeature.WasPutBack(view.Tables, message.Owner);
 
     public static bool MustWait(ShardView view, Attempt firing, TimerRow timer)
     {

@@ -56,11 +56,12 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
     /// <param name="isFull">Whether the leader refuses what adds to a queue.</param>
     public ImmutableArray<string> Notices(string[] destinations, Func<string, bool>? isFull = null)
     {
-        QueueStatus[] late = [.. All.Where(queue => !queue.IsPaused && queue.AgeAt(Now) >= LateAfter).OrderBy(queue => queue.Oldest)];
+        QueueStatus[] late = [.. All.Where(queue => !IsStopped(queue) && queue.AgeAt(Now) >= LateAfter).OrderBy(queue => queue.Oldest)];
         string[] full = [.. All.Select(queue => queue.Name).Where(name => isFull?.Invoke(name) == true)];
+        string[] named = [.. Paused.Names.Where(name => name != OwedQueues.Timers || !ImportMarks.OwnTimers(Paused))];
         string?[] notices =
         [
-            Import(), Pauses([.. Paused.Names]), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness),
+            Import(), Pauses(named), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness),
             Erasures(), DeadLetters(),
         ];
         return [.. notices.OfType<string>()];
@@ -82,8 +83,11 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
     private static string? Fullness(string[] full) => full is [] ? null
         : $"The backlog of {Few(full)} has reached its limit. Whatever would add to it waits: mend or resume the destination.";
 
-    private string? Import() => !Paused.Contains(OwedQueues.Timers) || !ImportMarks.In(Paused).Any() ? null
-        : "An import has paused the timers. If it was interrupted, run it again, or give it up with 'actorphysics outbox resume --timers'.";
+    private string? Import() => ImportMarks.OwnTimers(Paused)
+        ? "An import has paused the timers. If it no longer runs, run it again, or give it up with 'actorphysics outbox resume --timers'."
+        : null;
+
+    private bool IsStopped(QueueStatus queue) => queue.IsPaused || (queue.Name == OwedQueues.Messages && ImportMarks.HoldMessages(Paused));
 
     private string? Pauses(string[] names) => Paused.ByDefault switch
     {

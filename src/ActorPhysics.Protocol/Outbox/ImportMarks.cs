@@ -1,18 +1,27 @@
 namespace ActorPhysics.Protocol.Outbox;
 
 /// <summary>
-/// An import that pauses the timers leaves a mark among a group's <see cref="PausedQueues.Exceptions"/>, which names no real queue. That tells
-/// its pause from an operator's, also after the import was killed. See docs/design/repair.md.
+/// What an import notes among a group's <see cref="PausedQueues.Exceptions"/>, under names that no queue has. The marks outlast a killed import.
+/// See docs/design/repair.md.
 /// </summary>
 internal static class ImportMarks
 {
-    public const string Prefix = "$import-";
+    /// <summary>While the timers are paused, an entity that was put back sends nothing to others.</summary>
+    public const string Hold = "$import";
 
-    public static bool IsOne(string queue) => queue.StartsWith(Prefix, StringComparison.Ordinal);
+    /// <summary>Begins the mark of an import that has paused the timers. A pause without one is an operator's.</summary>
+    public const string OwnerPrefix = "$import-";
 
-    public static IEnumerable<string> In(PausedQueues paused) => paused.Exceptions.Where(IsOne);
+    public static bool IsOne(string queue) => queue == Hold || IsOwner(queue);
 
-    public static SetPaused Add(string mark, PausedQueues paused) => new(mark, IsPaused: !paused.ByDefault);
+    public static IEnumerable<string> OwnersIn(PausedQueues paused) => paused.Exceptions.Where(IsOwner);
 
-    public static SetPaused Remove(string mark, PausedQueues paused) => new(mark, IsPaused: paused.ByDefault);
+    public static bool OwnTimers(PausedQueues paused) => paused.Contains(OwedQueues.Timers) && OwnersIn(paused).Any();
+
+    public static bool HoldMessages(PausedQueues paused) => paused.Exceptions.Contains(Hold) && paused.Contains(OwedQueues.Timers);
+
+    /// <summary>The command that adds or removes a mark, whether or not the group pauses its queues by default.</summary>
+    public static SetPaused Set(string mark, bool isPresent, PausedQueues paused) => new(mark, IsPaused: isPresent != paused.ByDefault);
+
+    private static bool IsOwner(string queue) => queue.StartsWith(OwnerPrefix, StringComparison.Ordinal);
 }

@@ -14,6 +14,8 @@ public sealed class UndoneReceiptTests
     private const string Payer = "payer/a";
     private const string Wallet = "wallet/b";
 
+    private static readonly PausedQueues DuringImport = PausedQueues.None.With(OwedQueues.Timers, true).With(ImportMarks.Hold, true);
+
     private readonly TestShard _shard = new(EntityMachine.Definition.Version);
     private readonly PutBack _payerLine;
     private readonly ulong _clockBefore;
@@ -102,7 +104,7 @@ public sealed class UndoneReceiptTests
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Done() with { Settlement = Questions.SettlementOf(new CallReply()) });
         _shard.Handle(Assert.Single(_shard.Plan()));
         Assert.Empty(_shard.Plan());
-        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
+        _shard.Paused = DuringImport;
         _shard.Wait(1000);
 
         _shard.Commit(Payer, new Outcome { PutBack = line });
@@ -112,6 +114,24 @@ public sealed class UndoneReceiptTests
         _shard.Paused = PausedQueues.None;
         _shard.Wait(10_000);
         Assert.Contains(_shard.Plan(), attempt => Questions.IsQuestion(attempt.Item));
+    }
+
+    [Theory]
+    [InlineData(true, true, false)]
+    [InlineData(true, false, true)]
+    [InlineData(false, true, true)]
+    public void Any_message_of_an_entity_that_is_put_back_waits_for_the_import(bool isPutBack, bool imports, bool goesOut)
+    {
+        Assert.Empty(_shard.Plan());
+        _shard.Paused = DuringImport.With(ImportMarks.Hold, imports);
+        _shard.Commit(Payer, new Outcome { PutBack = isPutBack ? new PutBack() : null });
+
+        _shard.Commit(Payer, Sending(Message(Wallet, "Credit after an answer")));
+
+        Assert.Equal(goesOut ? 1 : 0, _shard.Plan().Count);
+        _shard.Paused = _shard.Paused.With(OwedQueues.Timers, isPaused: false);
+        _shard.Wait(10_000);
+        Assert.Equal(goesOut ? 0 : 1, _shard.Plan().Count);
     }
 
     [Fact]
@@ -133,7 +153,7 @@ public sealed class UndoneReceiptTests
         (PutBack line, ulong clock) = (ExportSent(_shard.Now, out EntityCall[] lost), ClockOfWallet);
         _shard.Handle(Assert.Single(_shard.Plan()));
         Assert.Empty(_shard.Plan());
-        _shard.Paused = PausedQueues.None.With(OwedQueues.Timers, isPaused: true);
+        _shard.Paused = DuringImport;
         _shard.Wait(1000);
 
         _shard.Commit(Payer, new Outcome { PutBack = line });

@@ -27,7 +27,6 @@ public sealed class PassedOverTests
         Assert.StartsWith("1 changed", (await site.ImportAsync([(await site.ExportAsync(backup, "run")).Output.Trim()])).Output);
         Assert.True(await site.BringBackErasedAsync("customer", "c"));
         Assert.StartsWith("1 ", await site.Cluster.SucceedsAsync("outbox", "requeue", "--reason", Reason), StringComparison.Ordinal);
-        await site.Entities.States<CustomerState>().WaitUntilAsync("c", customer => customer.Bills > 0);
         await site.OutboxAsync("resume", "--timers");
 
         await new Inspector(site).UntilAtRestAsync(freeHeld: () => Task.CompletedTask);

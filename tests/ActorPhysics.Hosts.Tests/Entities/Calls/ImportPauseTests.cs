@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Entities;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Control;
-using ActorPhysics.Entities;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.Calls.RepeatedClockTests;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
@@ -16,13 +17,15 @@ public sealed class ImportPauseTests
 {
     private const string Pauses = "are paused until the import ends";
 
+    private const string Idler = """{"type":"clerk","id":"idler","state":{}}""";
+
     private readonly ConcurrentQueue<(string Invoice, string Key)> _charges = [];
 
     [Theory]
     [BothHosts]
     public async Task A_killed_import_keeps_the_timers_paused_through_a_split_until_it_is_run_again(Host host)
     {
-        await using HostCluster cluster = await StartAsync(host);
+        await using HostCluster cluster = await StartAsync(host, _charges);
         (string ticker, string worker) = await BackUpAndWorkAsync(cluster);
 
         using (Process import = await BeginImportAsync(cluster, ticker))
@@ -46,12 +49,12 @@ public sealed class ImportPauseTests
     [Fact]
     public async Task Timers_resume_only_once_no_import_or_operator_needs_their_pause()
     {
-        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
         (string ticker, string worker) = await BackUpAndWorkAsync(cluster);
 
         using (Process first = await BeginImportAsync(cluster, ticker))
         {
-            Assert.Contains("another import is running", (await ImportAsync(cluster, [worker, ticker])).Errors);
+            Assert.Contains("began with another line", (await ImportAsync(cluster, [worker, ticker])).Errors);
             Assert.True(await ArePausedAsync(cluster));
             await EndAsync(first);
             Assert.False(await ArePausedAsync(cluster));
@@ -68,12 +71,59 @@ public sealed class ImportPauseTests
     }
 
     [Fact]
-    public async Task An_import_that_needs_no_pause_makes_none_and_warns_of_repeats()
+    public async Task An_import_fails_if_its_pause_has_not_lasted_and_says_what_a_refused_line_needs()
     {
-        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
         (string ticker, string worker) = await BackUpAndWorkAsync(cluster);
 
-        Assert.Empty((await ImportAsync(cluster, [worker, worker.Replace("\"worker\"", "\"copy\"", StringComparison.Ordinal)])).Errors);
+        using Process import = await BeginImportAsync(cluster, ticker);
+        await cluster.SucceedsAsync("outbox", "resume", "--timers");
+        await EndAsync(import, exitCode: 1);
+        Assert.Contains("resumed the timers during the import", await import.StandardError.ReadToEndAsync());
+
+        string file = Path.Combine(cluster.Folder, "wrong.jsonl");
+        await File.WriteAllLinesAsync(file, [worker, Idler.Replace("{}", """{"pay":1}""", StringComparison.Ordinal)]);
+        Assert.Contains("import the whole file again", (await cluster.RunAsync("entities", "import", file, "--force")).Errors);
+        Assert.False(await ArePausedAsync(cluster));
+    }
+
+    [Fact]
+    public async Task A_part_of_a_file_does_not_end_the_pause_of_the_whole()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
+        (string ticker, string worker) = await BackUpAndWorkAsync(cluster);
+        EntityCaller caller = new(await cluster.ConnectAsync());
+        await new TimerPause(caller, EntityLine.KeyOf("clerk", "ticker"), fileLines: 3).BeginAsync(CancellationToken.None);
+
+        Assert.Contains("has more lines", (await ImportAsync(cluster, [ticker, Idler])).Errors);
+        Assert.True(await ArePausedAsync(cluster));
+
+        await ImportAsync(cluster, [ticker, Idler, worker]);
+        Assert.False(await ArePausedAsync(cluster));
+    }
+
+    [Fact]
+    public async Task One_line_within_an_operators_pause_has_its_messages_held_until_that_ends()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
+        (string ticker, _) = await BackUpAndWorkAsync(cluster);
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
+
+        await ImportAsync(cluster, [ticker]);
+
+        Assert.Contains("were put back, wait until 'actorphysics outbox resume --timers'", await cluster.SucceedsAsync("outbox"));
+        await cluster.SucceedsAsync("outbox", "resume", "--timers");
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
+        Assert.DoesNotContain("were put back", await cluster.SucceedsAsync("outbox"));
+    }
+
+    [Fact]
+    public async Task An_import_that_needs_no_pause_makes_none_and_warns_of_repeats()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
+        (string ticker, string worker) = await BackUpAndWorkAsync(cluster);
+
+        Assert.Empty((await ImportAsync(cluster, [Idler, Idler.Replace("idler", "other", StringComparison.Ordinal)])).Errors);
         CliResult[] repeating =
         [
             await ImportAsync(cluster, [ticker, worker], "--dry-run"),
@@ -96,24 +146,22 @@ public sealed class ImportPauseTests
     private static async Task<bool> ArePausedAsync(HostCluster cluster) =>
         JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["queues"]!.AsArray().Any(queue => (bool)queue!["paused"]!);
 
-    private static Task UntilWorkerIsPaidAsync(HostCluster cluster) =>
-        cluster.EntitiesOf(1).States<ClerkState>().WaitUntilAsync("worker", state => state.Paid == Clerk.Bills).WaitAsync(CommandLine.Patience);
-
-    /// <summary>Returns once the timers are paused. The import then waits for further lines.</summary>
+    /// <summary>Returns once the pause has begun. The import then waits for further lines.</summary>
     private static async Task<Process> BeginImportAsync(HostCluster cluster, string line)
     {
         Process import = CommandLine.Start("entities", "import", "-", "--force", "--timeout", "60", "--nodes", $"{cluster.AddressOf(1)}");
-        await import.StandardInput.WriteLineAsync(line);
+        await import.StandardInput.WriteLineAsync($"{line}\n{Idler}");
         await import.StandardInput.FlushAsync();
         Assert.Contains(Pauses, await import.StandardError.ReadLineAsync().WaitAsync(CommandLine.Patience));
+        await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox")).Contains("were put back, wait until it ends"));
         return import;
     }
 
-    private static async Task EndAsync(Process import)
+    private static async Task EndAsync(Process import, int exitCode = 0)
     {
         import.StandardInput.Close();
         await import.WaitForExitAsync().WaitAsync(CommandLine.Patience);
-        Assert.Equal(0, import.ExitCode);
+        Assert.Equal(exitCode, import.ExitCode);
     }
 
     private static async Task<CliResult> ImportAsync(HostCluster cluster, string[] lines, params string[] options)
@@ -139,20 +187,5 @@ public sealed class ImportPauseTests
 
         async Task<string> ExportAsync(string id) =>
             (await cluster.SucceedsAsync("entities", "export", "clerk", "--prefix", id, "--backup", backup)).TrimEnd();
-    }
-
-    private async Task<HostCluster> StartAsync(Host host)
-    {
-        HostCluster cluster = await new HostCluster(host, nodes: 1, "group-defaults.members = [1]\nconfig.auto-split = off")
-        {
-            Machines = (_, machines) => machines.AddEntity<Clerk>("clerk"),
-            Effects = (_, effects) => effects.AddService<Bill, string>("cards", (bill, key, _) =>
-            {
-                _charges.Enqueue((bill.Invoice, key));
-                return Task.FromResult("receipt");
-            }),
-        }.StartAsync();
-        await cluster.UntilEntitiesAreCurrentAsync();
-        return cluster;
     }
 }

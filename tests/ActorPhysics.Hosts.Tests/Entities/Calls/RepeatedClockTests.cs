@@ -27,7 +27,7 @@ public sealed class RepeatedClockTests
     [BothHosts]
     public async Task Only_the_bills_that_the_clock_changes_are_held(Host host)
     {
-        await using HostCluster cluster = await StartAsync(host);
+        await using HostCluster cluster = await StartAsync(host, _charges);
         Reading[] readings = Enum.GetValues<Reading>();
         JsonObject[] lines = await BackUpAsync(cluster, [.. readings.Select(each => ($"{each}", (object)new BillOnce(each)))]);
         await UntilAsync(() => _charges.Count == 4);
@@ -44,7 +44,7 @@ public sealed class RepeatedClockTests
     [Fact]
     public async Task A_handler_that_reads_another_clock_is_reported()
     {
-        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
         JsonObject[] lines = await BackUpAsync(cluster, ("careless", new BillCarelessly()), ("careful", new BillOnce(Reading.Stamp)));
         await UntilAsync(() => _charges.Count == 2);
 
@@ -59,7 +59,7 @@ public sealed class RepeatedClockTests
     [InlineData(Host.Akka, false)]
     public async Task A_ticker_without_a_state_is_put_back_with_its_worker(Host host, bool hasTimers)
     {
-        await using HostCluster cluster = await StartAsync(host);
+        await using HostCluster cluster = await StartAsync(host, _charges);
         JsonObject[] lines = await BackUpAsync(
             cluster, ("ticker", new StartTicking()), ("worker", new Employ()), ("poller", new StartPolling()), ("sleeper", new Sleep()));
         await UntilWorkerIsPaidAsync(cluster);
@@ -80,7 +80,7 @@ public sealed class RepeatedClockTests
     [BothHosts]
     public async Task A_worker_that_is_put_back_with_its_chain_of_timers_bills_under_the_first_keys(Host host)
     {
-        await using HostCluster cluster = await StartAsync(host);
+        await using HostCluster cluster = await StartAsync(host, _charges);
         JsonObject[] lines = await BackUpAsync(cluster, ("ticker", new Link(Clerk.Bills, IsFirst: true)), ("worker", new Employ()));
         await UntilWorkerIsPaidAsync(cluster);
 
@@ -93,7 +93,7 @@ public sealed class RepeatedClockTests
     [Fact]
     public async Task A_worker_whose_put_back_is_taken_back_by_a_live_export_ignores_the_repeats()
     {
-        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
         JsonObject[] lines = await BackUpAsync(cluster, ("ticker", new Link(Clerk.Bills, IsFirst: true)), ("worker", new Employ()));
         await UntilWorkerIsPaidAsync(cluster);
         await cluster.SucceedsAsync("outbox", "pause", "--timers");
@@ -109,7 +109,7 @@ public sealed class RepeatedClockTests
         Assert.Equal(Clerk.Bills, _charges.Count);
     }
 
-    private static Task UntilWorkerIsPaidAsync(HostCluster cluster) =>
+    internal static Task UntilWorkerIsPaidAsync(HostCluster cluster) =>
         cluster.EntitiesOf(1).States<ClerkState>().WaitUntilAsync("worker", state => state.Paid == Clerk.Bills).WaitAsync(CommandLine.Patience);
 
     private static Task UntilAsync(Func<bool> condition) => HostCluster.UntilAsync(() => Task.FromResult(condition()));
@@ -143,14 +143,14 @@ public sealed class RepeatedClockTests
         return [.. lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!.AsObject())];
     }
 
-    private async Task<HostCluster> StartAsync(Host host)
+    internal static async Task<HostCluster> StartAsync(Host host, ConcurrentQueue<(string Invoice, string Key)> charges)
     {
         HostCluster cluster = await new HostCluster(host, nodes: 1, "group-defaults.members = [1]\nconfig.auto-split = off")
         {
             Machines = (_, machines) => machines.AddEntity<Clerk>("clerk"),
             Effects = (_, effects) => effects.AddService<Bill, string>("cards", (bill, key, _) =>
             {
-                _charges.Enqueue((bill.Invoice, key));
+                charges.Enqueue((bill.Invoice, key));
                 return Task.FromResult("receipt");
             }),
         }.StartAsync();
