@@ -49,6 +49,10 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
         throw new RequestRefusedException(ResponseOutcome.Unavailable, "The shards or their pauses keep changing.");
     }
 
+    /// <inheritdoc cref="ChangeAsync" path="/exception"/>
+    public async Task<PausedQueues[]> ReadPausesAsync(CancellationToken cancellation) =>
+        [.. (await ReadAsync(cancellation)).Values.Select(page => page.Paused)];
+
     /// <summary>Clients may cause messages all the time, so it waits only for those that it has seen.</summary>
     public async Task<bool> TryAwaitMessagesAsync(CancellationToken cancellation)
     {

@@ -40,6 +40,12 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
     /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
     public async Task BeginAsync(CancellationToken cancellation)
     {
+        if ((await _shards.ReadPausesAsync(cancellation)).Any(paused => paused.Exceptions.Contains($"{_markPrefix}0")))
+        {
+            await Console.Error.WriteLineAsync(
+                "An import from a pipe began with the same line, and has not ended. This one ends its pause, so it must have all of its lines.");
+        }
+
         PausedQueues[] shards = await _shards.ChangeAsync(Pause, cancellation);
         if (IsOwn)
         {
@@ -60,7 +66,7 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
     /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
     public async Task<PauseEnd> EndAsync(long linesRead, CancellationToken cancellation)
     {
-        bool hasLasted = (await _shards.ChangeAsync(static (_, _) => [], cancellation)).All(ImportMarks.HoldMessages);
+        bool hasLasted = (await _shards.ReadPausesAsync(cancellation)).All(ImportMarks.HoldMessages);
         PausedQueues[] shards = await _shards.ChangeAsync((shard, paused) => Resume(shard, paused, linesRead), cancellation);
         IsOwn = false;
         if (shards.Any(ImportMarks.OwnTimers))

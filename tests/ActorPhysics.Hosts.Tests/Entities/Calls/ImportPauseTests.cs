@@ -39,7 +39,7 @@ public sealed class ImportPauseTests
         await SplitAsync(cluster);
         Assert.True(await ArePausedAsync(cluster));
 
-        Assert.Contains(Pauses, (await ImportAsync(cluster, [ticker, worker])).Errors);
+        Assert.Contains("must have all of its lines", (await ImportAsync(cluster, [ticker, worker])).Errors);
 
         await UntilWorkerIsPaidAsync(cluster);
         Assert.Equal((2 * Clerk.Bills, Clerk.Bills), (_charges.Count, _charges.Distinct().Count()));
