@@ -60,7 +60,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         if (end == PauseEnd.Broken)
         {
             await Console.Error.WriteLineAsync(
-                "An operator or a second run resumed the timers during the import, so its entities may have missed or doubled each other's "
+                "An operator or a second run ended or replaced the import's pause, so its entities may have missed or doubled each other's "
                 + "work. Run the import again.");
         }
         else if (end == PauseEnd.Resumed && _putsBackSeveral && isPartial)

@@ -130,6 +130,6 @@ internal enum PauseEnd
     /// <summary>An operator or another import still needs the pause.</summary>
     Kept,
 
-    /// <summary>Somebody else resumed the timers before the last line.</summary>
+    /// <summary>Somebody else ended or replaced it before the last line.</summary>
     Broken,
 }
