@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.IO.Hashing;
-using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Protocol.Outbox;
