@@ -9,6 +9,9 @@ public sealed class PassedOverTests
 {
     private const string Reason = "passed over";
 
+    // The requeued letter must reach the customer while the timers are paused.
+    private const string HoldsNoMessages = "--keep-timers-running";
+
     [Fact]
     public async Task Its_letter_can_be_requeued_while_the_run_is_put_back_and_the_customer_is_billed_once()
     {
@@ -24,9 +27,11 @@ public sealed class PassedOverTests
         await HostCluster.UntilAsync(async () => (await site.OutboxAsync("--dead")).Contains(Reason, StringComparison.Ordinal));
 
         await site.OutboxAsync("pause", "--timers");
-        Assert.StartsWith("1 changed", (await site.ImportAsync([(await site.ExportAsync(backup, "run")).Output.Trim()])).Output);
-        Assert.True(await site.BringBackErasedAsync("customer", "c"));
+        string run = (await site.ExportAsync(backup, "run")).Output.Trim();
+        Assert.StartsWith("1 changed", (await site.ImportAsync([run], HoldsNoMessages)).Output);
+        Assert.True(await site.BringBackErasedAsync("customer", "c", HoldsNoMessages));
         Assert.StartsWith("1 ", await site.Cluster.SucceedsAsync("outbox", "requeue", "--reason", Reason), StringComparison.Ordinal);
+        await site.Entities.States<CustomerState>().WaitUntilAsync("c", customer => customer.Bills > 0);
         await site.OutboxAsync("resume", "--timers");
 
         await new Inspector(site).UntilAtRestAsync(freeHeld: () => Task.CompletedTask);

@@ -103,7 +103,7 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
     }
 
     /// <summary>Puts back an entity that the last restore has erased again. Returns false if the backup does not have it.</summary>
-    public async Task<bool> BringBackErasedAsync(string type, string id)
+    public async Task<bool> BringBackErasedAsync(string type, string id, params string[] options)
     {
         CliResult past = await Cluster.RunAsync(["entities", "get", type, id, "--with-erased", "--json", .. _source!.ToOptions()]);
         if (past.ExitCode != 0)
@@ -112,7 +112,7 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
             return false;
         }
 
-        CliResult import = await ImportAsync([past.Output.Trim()], "--with-erased");
+        CliResult import = await ImportAsync([past.Output.Trim()], ["--with-erased", .. options]);
         Assert.True(import.ExitCode == 0, import.ToString());
         return true;
     }
