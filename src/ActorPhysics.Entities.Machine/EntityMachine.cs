@@ -27,7 +27,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     private LogTime _timeOfQuery;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.KeptLettersVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.KeptRepeatsVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 
@@ -89,6 +89,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
             { EraseResult: { } link } => TransactionResults.Erase(Tables, context, request.Key, link),
             { GateMessage: { } message } => GateMessages.Apply(Tables, context, request.Key, message),
             { PutBackPage: { } page } => PutBacksFeature.Apply(Tables, context, request.Key.Span, page),
+            { Resend: { } order } => KeptRepeatsFeature.Resend(Tables, context, request.Key.Span, order),
             _ => OutboxWorkFeature.Answer(Tables, context, request.Key, request.Answer),
         };
         if (verdict == Verdict.Done && request.Close is { } closed && KeptLetters.IsClosedByErased(Tables, context, request.Key.Span, closed))
@@ -179,6 +180,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public IStoredQueues? QueuesAt(int machineVersion) =>
         machineVersion >= EntityRequests.SchedulerVersion ? _queues ??= new StoredQueues(this) : null;
+
+    public bool KeepsImportHoldAt(int machineVersion) => machineVersion >= EntityRequests.KeptRepeatsVersion;
 
     public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now) => OutboxWorkFeature.TakeDueTimers(Tables, now);
 

@@ -8,6 +8,7 @@ using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -273,6 +274,10 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             {
                 EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, "this replica no longer leads"));
             }
+            else if (_calls[0].Call.Load is { Transaction: not 0 } && AwaitsImport(replica))
+            {
+                EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, ImportHold.TransactionWaits));
+            }
             else if (_calls[0].Call.Load is not null)
             {
                 Load(replica);
@@ -292,6 +297,9 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         shard.Passivate(this);
     }
+
+    private bool AwaitsImport(ReplicaActor replica) => !replica.Outbox.Paused.IsEmpty && replica.ReadState(state =>
+        ImportHold.DelaysTransactions(((EntityMachine)state.Machine).Tables, state.Outbox.Paused, key.Span, state.Time));
 
     private void OnCaughtUp(PeerAnswer answer)
     {
@@ -360,7 +368,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                     break;
                 }
 
-                if (TryAnswerAtOnce(next, tables, row, isCrowded))
+                if (TryAnswerAtOnce(next, tables, row, isCrowded, replica.Outbox.Paused))
                 {
                     _calls.RemoveAt(batch.Count);
                 }
@@ -370,7 +378,10 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                 }
             }
 
-            marks = EntityMarks.Read(tables, key.Span, batch, replica.Engine.State.MachineVersion, replica.Engine.State.Time);
+            marks = EntityMarks.Read(tables, key.Span, batch, replica.Engine.State.MachineVersion, replica.Engine.State.Time) with
+            {
+                IsImportHeld = ImportMarks.HoldMessages(replica.Outbox.Paused),
+            };
         }
         catch (InvariantViolationException storeFailed)
         {
@@ -411,11 +422,15 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         call.Run is not { } run || (!run.IsOver && (run.IsNext(call) || Receipts.FirstReply(tables, key.Span, row, call.Origin, out _) is null));
 
     /// <summary>A receipt is committed, and a horizon only rises, so even a stale replica may answer from them.</summary>
-    private bool TryAnswerAtOnce(PendingCall call, EntityTables tables, EntityRow row, bool isCrowded)
+    private bool TryAnswerAtOnce(PendingCall call, EntityTables tables, EntityRow row, bool isCrowded, PausedQueues paused)
     {
         if (Receipts.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
         {
             AnswerRepeat(call, first, isOtherRequest);
+        }
+        else if (ImportHold.FindReply(tables, paused, call.Call) is { } unhandled)
+        {
+            Runtime.Replies.Respond(call, unhandled, isRecorded: false);
         }
         else if (isCrowded && call.Origin.Sequence > call.Origin.CompletedThrough + 1)
         {

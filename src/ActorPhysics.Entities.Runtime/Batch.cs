@@ -162,8 +162,8 @@ internal sealed partial class Batch(
             // The next message most likely reads too, and would run twice.
             isFull |= hasReadInRun;
 
-            // The next call must see the tombstone, or the collections that come back.
-            isFull |= outcome is { Erases: true } or { PutBack: not null };
+            // The next call must see the tombstone, the collections that come back, or the mark of an import.
+            isFull |= outcome is { Erases: true } or { PutBack: not null } or { ImportedAsOf: not 0 };
 
             // It must also know that an edit may have met a condition.
             isFull |= _running.Call.Call.Repair is not null && outcome.Timers.Count > 0;

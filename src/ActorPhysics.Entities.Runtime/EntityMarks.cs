@@ -37,6 +37,12 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     /// <summary>Of an entity that may equal the line of its put-back. See <see cref="FiredTimers.FindSince"/>.</summary>
     public TimerRow[]? FiredSinceBackup { get; init; }
 
+    /// <summary>Of such an entity too. See <see cref="UndoneReceipts.MayHaveHandledSince"/>.</summary>
+    public bool HasHandledSinceBackup { get; init; }
+
+    /// <summary>Whether the shard has an <see cref="ImportHold"/>.</summary>
+    public bool IsImportHeld { get; init; }
+
     public static EntityMarks Read(EntityTables tables, ReadOnlySpan<byte> entity, List<PendingCall> batch, int machineVersion, LogTime now)
     {
         TimerRow? timer = batch is [{ Origin: { TimerToken: not 0 } origin }, ..] ? TimerRows.FindAwaited(tables, entity, origin) : null;
@@ -58,7 +64,11 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
 
         if (batch[0].Call.Repair is { PutBack: { } line, AsOf: > 0, SameAtVersion: not 0 } repair)
         {
-            marks = marks with { FiredSinceBackup = FiredTimers.FindSince(tables, entity, line, repair.AsOf) };
+            marks = marks with
+            {
+                FiredSinceBackup = FiredTimers.FindSince(tables, entity, line, repair.AsOf),
+                HasHandledSinceBackup = repair.StateClock != 0 && UndoneReceipts.MayHaveHandledSince(tables, entity, repair.StateClock),
+            };
         }
 
         ulong token = batch[0].Call.Repair?.PutBack is null ? 0 : PutBacksFeature.TokenOf(tables, entity);

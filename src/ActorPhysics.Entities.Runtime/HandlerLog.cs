@@ -63,7 +63,7 @@ internal sealed partial class HandlerLog(NodeCore node)
 
     private void Repair(ByteString entity, Outcome outcome)
     {
-        if (outcome.HasEffect())
+        if (outcome.HasEffect() && !outcome.IsRewrite)
         {
             string action = outcome switch
             {

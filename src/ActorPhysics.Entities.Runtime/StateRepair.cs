@@ -20,11 +20,18 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 {
     private Repair Repair => call.Repair;
 
+    private ulong ImportedAsOf => Repair.PutBack is not null && machineVersion >= EntityRequests.KeptRepeatsVersion ? Repair.AsOf : 0;
+
     /// <param name="version">Of <paramref name="before"/>.</param>
     /// <exception cref="RefusedException">The entity has another version, or the state would not be stored as it is given.</exception>
     /// <exception cref="EntityException">This build cannot read or store the state.</exception>
     public (Outcome Outcome, StoredState After) ApplyTo(StoredState before, ulong version)
     {
+        if (Repair.NeedsHold && !marks.IsImportHeld)
+        {
+            throw new RefusedException(Names.ImportPauseEnded);
+        }
+
         // An entity of a type that this build has dropped can still be deleted.
         ByteString after = !call.Message.Json.IsEmpty ? ToStored(before.Bytes)
             : version != 0 || types.Find(call.Key.Span) is not null ? ByteString.Empty
@@ -34,7 +41,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         bool isSame = JsonEscapes.AreSame(after.Span, before.Bytes.Span) && HasSameContents(version);
         if (isSame && !Repair.Erases)
         {
-            return (new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }, before);
+            return LeaveAlone(before);
         }
 
         if (!after.IsEmpty)
@@ -98,6 +105,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.StateClock = Repair.StateClock;
         }
 
+        outcome.ImportedAsOf = ImportedAsOf;
         if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })
         {
             // A state alone also ends the wait of the entity's messages.
@@ -109,10 +117,26 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
 
-    /// <summary>Other entities may count a timer's firings, so one that has gone on is a difference unless its work may be done twice.</summary>
+    /// <summary>An import's hold covers the entity all the same. A new version stops the transactions that have read it already.</summary>
+    private (Outcome Outcome, StoredState After) LeaveAlone(StoredState before)
+    {
+        var reply = new CallReply { Json = Names.RepairUnchanged };
+        if (!marks.IsImportHeld || ImportedAsOf == 0 || Repair is { IsDryRun: true } or { WantsPlan: true })
+        {
+            return (new Outcome { Reply = reply }, before);
+        }
+
+        ByteString same = ByteString.CopyFrom(before.Bytes.Span);
+        return (new Outcome { Reply = reply, State = same, IsRewrite = true, ImportedAsOf = ImportedAsOf }, before with { Bytes = same });
+    }
+
+    /// <summary>
+    /// Other entities may count a timer's firings, so one that has gone on is a difference unless its work may be done twice. So is a handled
+    /// message, whose repeat the entity may have to pass on.
+    /// </summary>
     private bool HasSameContents(ulong version)
     {
-        if (Repair.PutBack is null or { Sent.Count: > 0 } || Repair.SameAtVersion != version)
+        if (Repair.PutBack is null or { Sent.Count: > 0 } || Repair.SameAtVersion != version || marks.HasHandledSinceBackup)
         {
             return Repair.PutBack is null;
         }

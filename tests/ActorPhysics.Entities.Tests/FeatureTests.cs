@@ -51,6 +51,8 @@ public sealed partial class FeatureTests
         GiveRequestOfStep(Person);
         GiveAnswerOfStep(Neighbour);
         GiveAnswerOfStep(Person);
+        GiveKeptRepeat(Neighbour);
+        GiveKeptRepeat(Person);
         Fill(Neighbour);
         Fill(Person);
         Commit(Person, new Outcome { Steering = Steering.Pause });
@@ -249,6 +251,15 @@ public sealed partial class FeatureTests
         var call = new Send { Destination = "rates", Message = new Message { Name = "Rate", StepTag = 1 }, WantsAnswer = true, Name = "rate" };
         Commit(entity, new Outcome { Sends = { call, new Send { Cancel = call.Name } } });
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("The step throws."));
+        _shard.Plan();
+    }
+
+    private void GiveKeptRepeat(string entity)
+    {
+        var firstRun = new TimeRange { From = TestShard.Start, To = TestShard.Start };
+        var repeat = new Send { Entity = Bytes("t/other"), Message = MessageWith("secret-repeat!") };
+        Commit(entity, new Outcome { Origin = new Origin { FirstRun = firstRun }, Sends = { repeat } });
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Done());
         _shard.Plan();
     }
 

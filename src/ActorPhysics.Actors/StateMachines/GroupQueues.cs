@@ -147,6 +147,10 @@ internal sealed class GroupQueues(StateContents state)
             case SetPaused pause when pause.ObjectionIn(state.Outbox.Paused) is { } objection:
                 results.Results.Write(Encoding.UTF8.GetBytes(objection));
                 return CommandStatus.Refused;
+            case SetPaused { Queue: null, IsPaused: true }
+                when ImportMarks.HoldMessages(state.Outbox.Paused) && _owing?.KeepsImportHoldAt(state.MachineVersion) == true:
+                SetPauses(ImportMarks.AllWithHold);
+                return CommandStatus.Applied;
             case SetPaused pause:
                 SetPauses(pause.ApplyTo(state.Outbox.Paused));
                 return CommandStatus.Applied;

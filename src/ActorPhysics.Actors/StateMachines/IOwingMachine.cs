@@ -13,6 +13,9 @@ internal interface IOwingMachine
     /// <summary>Null if this version of the machine still uses the group's outbox.</summary>
     IStoredQueues? QueuesAt(int machineVersion);
 
+    /// <summary>Whether <see cref="ImportMarks.Hold"/> outlasts an order to pause all queues.</summary>
+    bool KeepsImportHoldAt(int machineVersion);
+
     /// <summary>The queues that hold pending items or dead letters. It takes little time, however much is owed.</summary>
     /// <param name="now">A timer that is due by then counts as pending.</param>
     IReadOnlyList<QueueStatus> ReadQueues(LogTime now);

@@ -49,7 +49,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         const string Description = "Set or put back many entities. Example: actorphysics entities import wallets.jsonl --dry-run";
         var keepTimers = new Option<bool>("--keep-timers-running")
         {
-            Description = "Do not pause the timers, because the entities in the file send nothing to each other.",
+            Description = "Make no pause, because the entities in the file exchange nothing with each other.",
         };
         var command = new Command("import", Description) { file, _force, _convert, _withErased, _dryRun, keepTimers };
         command.SetAction(async (parsed, cancellation) =>

@@ -80,7 +80,7 @@ internal static class OutboxCommand
         if (ImportMarks.HoldMessages(page.Paused))
         {
             string end = ImportMarks.OwnTimers(page.Paused) ? "it ends" : "'actorphysics outbox resume --timers'";
-            Console.WriteLine($"import: the timers, and the messages of entities that were put back, wait until {end}");
+            Console.WriteLine($"import: the timers, and the messages and transactions of entities that were put back, wait until {end}");
         }
 
         foreach (QueueStatus queue in page.Queues)

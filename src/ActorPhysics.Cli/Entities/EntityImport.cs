@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -65,6 +66,12 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             await FollowPlansAsync(cancellation);
             return await repeats.FinishAsync(_changed + _unchanged + _bad, isPartial: _changed > 0 && _bad > 0, cancellation) && _bad == 0;
         }
+        catch (RefusedException refusal) when (HasLostPause(refusal))
+        {
+            _blocked.Clear();
+            repeats.ReportLostPause();
+            return false;
+        }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException && cancellation.IsCancellationRequested)
         {
             _blocked.Clear();
@@ -84,6 +91,8 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
         }
     }
+
+    private static bool HasLostPause(Exception fault) => fault is RefusedException { Message: Names.ImportPauseEnded };
 
     /// <summary>Keeps the first line back until it knows whether that is the only one.</summary>
     private static IEnumerable<(long Number, EntityLine Line, bool IsOnly)> WithLookAhead(IEnumerable<(long Number, EntityLine Line)> lines)
@@ -127,7 +136,7 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
         {
             await put;
         }
-        catch (RequestException)
+        catch (RequestException fault) when (!HasLostPause(fault))
         {
             await Console.Error.WriteLineAsync(
                 $"the import stops at line {number}; lines near it may be applied without being counted. Run it again to finish it");
@@ -183,11 +192,15 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
                 bool isChanged = repairer.IsDryRun || await ApplyAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation);
                 foreach (PlannedLine line in step)
                 {
-                    _blocked.Remove(line.Number, out _);
+                    if (_blocked.Remove(line.Number, out (EntityLine Line, string) blocked))
+                    {
+                        repeats.NoteApplied(blocked.Line, isChanged);
+                    }
+
                     Count(line.Key, isChanged);
                 }
             }
-            catch (Exception fault) when (fault is RefusedException or EntityException)
+            catch (Exception fault) when (fault is RefusedException or EntityException && !HasLostPause(fault))
             {
                 order.Refused.AddRange(step.Select(line => (line, fault.Message)));
             }
@@ -268,6 +281,7 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             RepairPlan? plan = repairer.IsDryRun ? await repairer.PlanAsync(line, cancellation) : null;
             bool isChanged = repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation);
             CountWork(isChanged ? line.Contents : null);
+            repeats.NoteApplied(line, isChanged);
             if (plan is { Claims.Count: > 0 } or { Freed.Count: > 0 })
             {
                 _plans.Enqueue(new PlannedLine(number, line.Key, plan));
@@ -282,7 +296,7 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             CountWork(line.Contents);
             _blocked[number] = (line, refusal.Message);
         }
-        catch (Exception fault) when (fault is RefusedException or EntityException)
+        catch (Exception fault) when (fault is RefusedException or EntityException && !HasLostPause(fault))
         {
             Refuse(number, $"{line.Key.ToStringUtf8()}: {fault.Message}");
         }

@@ -46,6 +46,9 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>Whether even an entity that equals the line is put back, so that what follows from its answers waits for the import.</summary>
     public bool MustBePutBack { get; init; }
 
+    /// <summary>Whether a shard refuses the line once the import's pause has ended.</summary>
+    public bool NeedsHold { get; init; }
+
     public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
 
     public static string Write(BackupEntity entity, LogTime asOf) =>

@@ -39,7 +39,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         var pages = new PagedPutBack(Caller, line.Key, line.Contents);
         if (!pages.TryFillHead())
         {
-            if (!RequireFreeValues(await PlanAsync(line, new Repair(repair) { IsDryRun = true }, cancellation)))
+            if (!RequireFreeValues(await PlanAsync(line, new Repair(repair) { IsDryRun = true }, cancellation))
+                && await TryLeaveAloneAsync(line, repair, cancellation))
             {
                 return false;
             }
@@ -94,6 +95,22 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         return reply == Names.RepairChanged ? new RepairPlan() : RepairPlan.Parser.ParseFrom(reply);
     }
 
+    /// <summary>Has an import's hold cover an entity that equals its large line. Returns false if the entity has changed meanwhile.</summary>
+    private async Task<bool> TryLeaveAloneAsync(EntityLine line, Repair repair, CancellationToken cancellation)
+    {
+        // No page has this token, so the node refuses to put anything back.
+        var unstaged = new PutBack(repair.PutBack) { IsStaged = true, Token = Caller.Runtime.NextId() | 1 };
+        try
+        {
+            await SendAsync(line, new Repair(repair) { PutBack = unstaged }, cancellation);
+            return true;
+        }
+        catch (RefusedException refusal) when (refusal.Message == Names.PutBackOvertaken)
+        {
+            return false;
+        }
+    }
+
     private async ValueTask<Repair> CompareAsync(EntityLine line, CancellationToken cancellation)
     {
         Repair repair = RepairOf(line);
@@ -114,6 +131,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     {
         var repair = new Repair(options) { AsOf = line.Contents is null ? 0 : line.AsOf, AfterErasure = line.AfterErasure };
         repair.StateClock = line.Contents is null ? 0 : line.Clock;
+        repair.NeedsHold = line.NeedsHold;
         if (!ignoresVersions)
         {
             repair.Version = line.Version;
@@ -134,10 +152,10 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             return await SendOnceAsync(line, repair, cancellation);
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest
-            && repair is { StateClock: not 0 } or { PutBack.Sent.Count: > 0 })
+            && repair is { StateClock: not 0 } or { NeedsHold: true } or { PutBack.Sent.Count: > 0 })
         {
-            // A node of release 0.5.0 takes neither.
-            var plain = new Repair(repair) { StateClock = 0 };
+            // A node of release 0.5.0 takes none of them.
+            var plain = new Repair(repair) { StateClock = 0, NeedsHold = false };
             plain.PutBack?.Sent.Clear();
             return await SendOnceAsync(line, plain, cancellation);
         }

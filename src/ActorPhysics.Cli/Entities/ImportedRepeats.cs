@@ -1,9 +1,11 @@
+using System.Collections.Concurrent;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
 
@@ -15,6 +17,9 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
 
     private readonly RepeatingLines _repeating = new();
+
+    // The entities of the lines from a backup that were not refused, each with whether it was changed.
+    private readonly ConcurrentDictionary<ByteString, bool> _imported = [];
     private TimerPause? _pause;
     private bool _putsBackSeveral;
     private bool _hasCheckedVersions;
@@ -45,29 +50,54 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             await WarnOfOutdatedShardsAsync(cancellation);
         }
 
-        return _putsBackSeveral && line.Contents.Awaited.Count > 0 ? line with { MustBePutBack = true } : line;
+        return line with { MustBePutBack = _putsBackSeveral && line.Contents.Awaited.Count > 0, NeedsHold = _pause is not null };
     }
 
     /// <inheritdoc cref="RepeatingLines.Count"/>
     public void Count(PutBack? contents) => _repeating.Count(contents);
+
+    /// <summary>Call for each line that was not refused. Thread-safe.</summary>
+    public void NoteApplied(EntityLine line, bool isChanged)
+    {
+        if (line.Contents is not null && !repairer.IsDryRun)
+        {
+            _imported[line.Key] = isChanged;
+        }
+    }
+
+    /// <summary>Call if a shard has refused a line because it no longer has the pause.</summary>
+    public void ReportLostPause()
+    {
+        _hasWarnedOfPause = true;
+        Console.Error.WriteLine(
+            "An operator or a second run has ended the import's pause, so it stops here. Run it again, unless that second run has put back all "
+            + "its lines. The entities may otherwise miss or double each other's work.");
+    }
 
     /// <summary>Call once each line has been applied or refused. Returns false if the pause has not lasted.</summary>
     /// <param name="isPartial">Whether some entities were changed, and others refused.</param>
     /// <exception cref="RequestException">The timers could not be resumed.</exception>
     public async Task<bool> FinishAsync(long linesRead, bool isPartial, CancellationToken cancellation)
     {
+        if (!_imported.IsEmpty)
+        {
+            // What a sender repeats within this pause has reached nobody yet.
+            await new KeptRepeats(Caller).ResendAsync(
+                pair => _imported.ContainsKey(pair.Receiver) && (_pause is null || !_imported.GetValueOrDefault(pair.Sender)), cancellation);
+        }
+
         PauseEnd end = _pause is null ? PauseEnd.Resumed : await _pause.EndAsync(linesRead, cancellation);
         if (end == PauseEnd.Broken)
         {
             await Console.Error.WriteLineAsync(
-                "An operator or a second run ended or replaced the import's pause, so its entities may have missed or doubled each other's "
+                "An operator or a second run has ended the import's pause, so its entities may have missed or doubled each other's "
                 + "work. Run the import again.");
         }
         else if (end == PauseEnd.Resumed && _putsBackSeveral && isPartial)
         {
             await Console.Error.WriteLineAsync(
-                "The timers do not wait for refused lines, whose entities may miss or double the work of the others. Once you have corrected "
-                + "them, import the whole file again.");
+                "The entities of refused lines are not put back, so their transfers with the others are undone on one side only. Correct them, "
+                + "and import the whole file again.");
         }
         else if (end == PauseEnd.Resumed)
         {
@@ -97,11 +127,12 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         // A replica may lag, and a new shard has version 1 for a moment.
         IEnumerable<int> versions = reports.SelectMany(report => report.Status?.Groups ?? []).Where(status => shards.Contains(status.Group))
             .GroupBy(status => status.Group, (_, replicas) => replicas.Max(status => status.MachineVersion));
-        if (versions.Any(version => version is > 1 and < EntityRequests.KeptLettersVersion))
+        if (versions.Any(version => version is > 1 and < EntityRequests.KeptRepeatsVersion))
         {
             await Console.Error.WriteLineAsync(
                 "Some shards do not run this release on all their nodes yet. Their entities send no message again that was under way at the "
-                + "backup, and ignore repeated ones although they are put back. Correct the states that such messages have reached.");
+                + "backup, ignore repeated ones although they are put back, and are not kept apart during the import. Correct the states that such "
+                + "messages and transfers have reached.");
         }
     }
 }

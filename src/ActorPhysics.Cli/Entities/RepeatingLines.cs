@@ -22,7 +22,8 @@ internal sealed class RepeatingLines
         {
             Console.Error.WriteLine(
                 $"{_count} entities repeat a timer or a request once they are put back. If that reaches entities that you put back too, import "
-                + "all of them as one file, or within one 'actorphysics outbox pause --timers'. Otherwise those can miss or double its work.");
+                + "all of them as one file, or within one 'actorphysics outbox pause --timers'. A later import gives those the repeats "
+                + "again, but can undo on one side what has happened in between.");
         }
     }
 }

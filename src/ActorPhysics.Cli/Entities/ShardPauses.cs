@@ -59,7 +59,7 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
         var deadline = new TimeLimit(caller.Clock, MaxWaitForMessages);
         for (int hop = 0; hop < HopsAwaited; hop++)
         {
-            var began = new LogTime((ulong)caller.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+            LogTime began = await ReadTimeAsync(cancellation);
             LogTime? oldest;
             do
             {
@@ -101,11 +101,22 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
             return [(await caller.MapAsync(timeout, cancellation)).Find(onlyOf.Span).Group];
         }
 
+        return [.. (await AskAllAsync(cancellation)).Select(answer => answer.Shard.Group).Distinct()];
+    }
+
+    /// <summary>By the leaders' clocks, from which this machine's may differ. Only an earlier release does not tell it.</summary>
+    private async Task<LogTime> ReadTimeAsync(CancellationToken cancellation)
+    {
+        ulong time = (await AskAllAsync(cancellation)).Max(answer => ScanPage.Parser.ParseFrom(answer.Reply.Result.Span).Time);
+        return new LogTime(time != 0 ? time : (ulong)caller.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+    }
+
+    private async Task<IReadOnlyList<ShardAnswer>> AskAllAsync(CancellationToken cancellation)
+    {
+        TimeSpan timeout = caller.Client.Options.RequestTimeout;
         var nothing = new Scan { Prefix = ByteString.CopyFromUtf8($"{ImportMarks.Hold}/"), Limit = 1 };
         await caller.MapAsync(timeout, cancellation);
-        IReadOnlyList<ShardAnswer> answers =
-            await caller.ScanAsync(EntityRequests.Encode(new EntityRequest { Scan = nothing }), ReadLevel.Strong, timeout, cancellation);
-        return [.. answers.Select(answer => answer.Shard.Group).Distinct()];
+        return await caller.ScanAsync(EntityRequests.Encode(new EntityRequest { Scan = nothing }), ReadLevel.Strong, timeout, cancellation);
     }
 
     /// <summary>Returns false if a merge has ended one of the shards.</summary>

@@ -54,6 +54,7 @@ internal abstract class Feature
         new GatesFeature(),
         new CallEndsFeature(),
         new StepRequestsFeature(),
+        new KeptRepeatsFeature(),
     ];
 
     public abstract Table[] Tables { get; }

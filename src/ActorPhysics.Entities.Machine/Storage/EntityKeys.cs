@@ -47,6 +47,8 @@ internal enum EntityTable : byte
     Gates = 0x90,
     CallEnds = 0x91,
     StepRequests = 0x92,
+    KeptRepeats = 0x93,
+    RepeatExpiries = 0x94,
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

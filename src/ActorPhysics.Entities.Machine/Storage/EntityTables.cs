@@ -37,6 +37,7 @@ internal sealed class EntityTables
         Erasures = new TimedTable(store, EntityTable.Erasures, origin?.Erasures);
         TimerCancellations = new TimedTable(store, EntityTable.TimerCancellations, origin?.TimerCancellations);
         ArrivingTimers = new TimedTable(store, EntityTable.ArrivingTimers, origin?.ArrivingTimers);
+        RepeatExpiries = new TimedTable(store, EntityTable.RepeatExpiries, origin?.RepeatExpiries);
         Lanes = new Lanes(this);
         Rows = new EntityRows(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
@@ -63,6 +64,8 @@ internal sealed class EntityTables
     public TimedTable TimerCancellations { get; }
 
     public TimedTable ArrivingTimers { get; }
+
+    public TimedTable RepeatExpiries { get; }
 
     public Lanes Lanes { get; }
 

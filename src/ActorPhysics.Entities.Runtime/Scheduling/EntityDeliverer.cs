@@ -20,6 +20,7 @@ namespace ActorPhysics.Entities.Runtime;
 internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 {
     private const string InDoubt = "It is older than the entity's receipts, and may have been handled.";
+    private const string Unsent = "A put-back of both entities has undone the request.";
 
     /// <summary>It does not throw.</summary>
     /// <param name="earlyReply">See <see cref="EarlyDeliveries.TakeReplyAsync"/>.</param>
@@ -91,6 +92,8 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 return AttemptResult.Done();
             case ReplyKind.Refused:
                 return GiveUp(DescribeRefusal(item, reply.Reason), KeptLetters.IsRefusalOfErased(reply));
+            case ReplyKind.Unsent:
+                return new AttemptResult(new Settlement { IsUnsent = true, Reason = Unsent }, DeliveryOutcome.Delivered);
             case ReplyKind.NoRoom:
                 return SentAt(AttemptResult.Postponed(), Math.Min(reply.Time, attempt.BeganAt.UnixMilliseconds));
             case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
@@ -180,7 +183,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             Origin = attempt.ToOrigin(),
             Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
                 ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure, OutlastsErasure = item.OutlastsErasure }
-                : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since },
+                : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since, UnsentSince = item.UnsentSince },
         };
         call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;
         return call;
@@ -237,6 +240,11 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         try
         {
             return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is { UnsentSince: not 0 })
+        {
+            // The receiver's shard has noted no import.
+            return await SendAsync(new EntityCall(call) { Queued = new Queued(call.Queued) { UnsentSince = 0 } }, timeout).ConfigureAwait(false);
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Origin.FirstRun is not null)
         {

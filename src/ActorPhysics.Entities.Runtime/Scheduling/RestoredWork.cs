@@ -18,11 +18,6 @@ internal static class RestoredWork
         message is { HeadStartMs: > 0, Item.Queue: OwedQueues.Messages }
         && (AwaitsUpgrade(view) || (view.Paused.Contains(OwedQueues.Timers) && JobMessages.IsContinuation(message.Item.Call.Message)));
 
-    /// <summary>What an entity sends after its put-back waits with the timers, since the import may yet put back the receiver.</summary>
-    public static bool AwaitsImport(ShardView view, Attempt message) =>
-        message.Item.Queue == OwedQueues.Messages && ImportMarks.HoldMessages(view.Paused)
-        && !message.Owner.SequenceEqual(message.Item.Call.Key.Span) && PutBacksFeature.WasPutBack(view.Tables, message.Owner);
-
     public static bool MustWait(ShardView view, Attempt firing, TimerRow timer)
     {
         if (AwaitsUpgrade(view) && HeadStart.Of(view.Tables, timer, view.Time) > 0)

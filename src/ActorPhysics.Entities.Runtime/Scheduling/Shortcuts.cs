@@ -36,7 +36,7 @@ internal static class Shortcuts
             return AttemptResult.Lost(attempt, "The call gets one attempt at most, and an earlier leader may have made it.");
         }
 
-        if (RestoredWork.AwaitsImport(view, attempt))
+        if (ImportHold.Delays(view, attempt))
         {
             return AttemptResult.Postponed() with { RetryAfter = RestoredWork.Pause };
         }

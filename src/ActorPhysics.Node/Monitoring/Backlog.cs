@@ -84,7 +84,8 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         : $"The backlog of {Few(full)} has reached its limit. Whatever would add to it waits: mend or resume the destination.";
 
     private string? Import() => ImportMarks.OwnTimers(Paused)
-        ? "An import has paused the timers. If it no longer runs, run it again, or give it up with 'actorphysics outbox resume --timers'."
+        ? "An import has paused the timers, and the messages and transactions of its entities. If it no longer runs, run it again, or give it up "
+            + "with 'actorphysics outbox resume --timers'."
         : null;
 
     private bool IsStopped(QueueStatus queue) => queue.IsPaused || (queue.Name == OwedQueues.Messages && ImportMarks.HoldMessages(Paused));

@@ -6,11 +6,14 @@ namespace ActorPhysics.Protocol.Outbox;
 /// </summary>
 internal static class ImportMarks
 {
-    /// <summary>While the timers are paused, an entity that was put back sends nothing to others.</summary>
+    /// <summary>While the timers are paused, an entity that was put back exchanges nothing with others.</summary>
     public const string Hold = "$import";
 
     /// <summary>Begins the mark of an import that has paused the timers. A pause without one is an operator's.</summary>
     public const string OwnerPrefix = "$import-";
+
+    /// <summary>What an operator leaves who pauses all queues during an import.</summary>
+    public static PausedQueues AllWithHold { get; } = PausedQueues.All.With(Hold, isPaused: false);
 
     public static bool IsOne(string queue) => queue == Hold || IsOwner(queue);
 

@@ -38,8 +38,9 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
         return IsPaused ? PausedQueues.All : PausedQueues.None;
     }
 
-    public bool IsInForce(PausedQueues paused) =>
-        Queue is null ? paused.ByDefault == IsPaused && paused.Exceptions.IsEmpty : paused.Contains(Queue) == IsPaused;
+    public bool IsInForce(PausedQueues paused) => Queue is null
+        ? paused.ByDefault == IsPaused && paused.Exceptions.All(name => IsPaused && name == ImportMarks.Hold)
+        : paused.Contains(Queue) == IsPaused;
 }
 
 /// <summary>Requeues or drops one page of the dead letters that a filter chooses.</summary>

@@ -96,6 +96,9 @@ internal static class EntityRequests
     /// <summary>From this version on, a dead letter can keep its data through an erasure. docs/formats.md lists all that it adds.</summary>
     public const int KeptLettersVersion = 23;
 
+    /// <summary>From this version on, the entities of an import can be put back in any order. docs/formats.md lists all that it adds.</summary>
+    public const int KeptRepeatsVersion = 24;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
@@ -151,6 +154,8 @@ internal static class EntityRequests
             Operation.Load or Operation.Receipt or Operation.TimersFrom => hasKey,
             Operation.EraseResult => hasKey && IsInternal(key),
             Operation.PutBackPage => hasKey && IsValid(request.PutBackPage),
+            Operation.Resend => hasKey && IsKey(request.Resend.Receiver.Span),
+            Operation.RepeatsFrom => request is { Key.IsEmpty: true, RepeatsFrom.Length: <= MaxPositionBytes },
             Operation.GateMessage => hasKey && Enum.IsDefined(request.GateMessage.Kind) && IsValid(request.GateMessage.Ticket),
             Operation.TicketStatus => hasKey && IsValid(request.TicketStatus),
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
@@ -168,7 +173,7 @@ internal static class EntityRequests
 
     public static bool IsCommand(EntityRequest request) =>
         request.OperationCase is Operation.Commit or Operation.Answer or Operation.Close or Operation.EraseResult or Operation.PutBackPage
-            or Operation.GateMessage;
+            or Operation.GateMessage or Operation.Resend;
 
     /// <summary>Whether a timer from an export can be put back.</summary>
     public static bool IsValidInPutBack(TimerRow timer) =>
@@ -184,6 +189,11 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
+        if (RepeatedWork.IsOfImport(command))
+        {
+            return KeptRepeatsVersion;
+        }
+
         if (LetterMarks.AreIn(command) || RepeatedWork.RepeatsMessages(command))
         {
             return KeptLettersVersion;
@@ -342,7 +352,8 @@ internal static class EntityRequests
 
     private static bool IsValid(Outcome outcome) =>
         IsValid(outcome.Origin)
-            && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
+            && outcome is { NextDue: <= MaxTime, ImportedAsOf: <= MaxTime }
+            and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
         && outcome is { Steering: >= Steering.None and <= Steering.Confirm }
         && (!outcome.Erases || (outcome.ChangeCase != Outcome.ChangeOneofCase.None && outcome.ChangedTogether.All(static key => IsKey(key.Span))))
         && (outcome.PutBack is null || ((outcome.HasState || outcome.HasPatch) && IsValid(outcome.PutBack)))

@@ -61,6 +61,20 @@ internal static class RepeatedWork
         return false;
     }
 
+    /// <summary>Whether it needs <see cref="EntityRequests.KeptRepeatsVersion"/>.</summary>
+    public static bool IsOfImport(EntityRequest command)
+    {
+        for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
+        {
+            if (command.Commit.Outcomes[i].ImportedAsOf != 0)
+            {
+                return true;
+            }
+        }
+
+        return command.Resend is not null;
+    }
+
     /// <summary>The origin of a message as a shard of any version takes it.</summary>
     public static Origin? WithoutFirstRun(Origin? origin) => origin?.FirstRun is null ? origin : new Origin(origin) { FirstRun = null };
 

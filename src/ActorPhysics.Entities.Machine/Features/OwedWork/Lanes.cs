@@ -53,6 +53,7 @@ internal sealed class Lanes(EntityTables tables)
         item.Turn = sender is null ? 0 : NextTurn(sender, queue);
         item.IsAtMostOnce = tables.Catalog.AtMostOnce?.Names.Contains(item.Queue) == true;
         PutBacksFeature.RenewReceipt(tables, entity, item);
+        KeptRepeatsFeature.NoteQueued(tables, context, entity, item);
         tables.Queues.Count(item, 1);
         if (context.MachineVersion >= EntityRequests.PutBackMarksVersion)
         {

@@ -104,6 +104,11 @@ internal static class Questions
             return;
         }
 
+        if (UnsentMessages.NeedsNoAnswer(item, end, context.MachineVersion))
+        {
+            return;
+        }
+
         if (!item.IsAnswered)
         {
             bool isCertain = end is { Kind: SettlementKind.Dead, IsInDoubt: false };

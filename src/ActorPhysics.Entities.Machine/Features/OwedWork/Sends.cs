@@ -117,6 +117,7 @@ internal static class Sends
         KeptLetters.NoteEnd(context, entity, item, end);
         HeldAnswers.ContinueAfter(tables, context, item);
         CallEndsFeature.Note(tables, context, entity, item);
+        KeptRepeatsFeature.NoteEnd(tables, context, entity, item, end);
         if (Questions.IsQuestion(item))
         {
             Questions.Conclude(tables, context, entity, item, end);

@@ -21,6 +21,13 @@ internal sealed class PutBacksFeature : Feature
 
     public static bool WasPutBack(EntityTables tables, ReadOnlySpan<byte> entity) => CountOf(tables, entity) > 0;
 
+    /// <summary>When an import last brought a line from a backup for the entity, also one that changed nothing; 0 if none has.</summary>
+    public static ulong ImportedAt(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.ImportedAt ?? 0;
+
+    /// <summary>When an operator last replaced the entity's history; 0 if none has.</summary>
+    public static ulong ClockOfLastRepair(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        Find(tables, entity) is { } row ? Math.Max(row.Clock, row.UndoneReceipts.LastOrDefault()?.To ?? 0) : 0;
+
     /// <summary>The count with which the receipts of the entity's own messages begin since its last put-back.</summary>
     public static uint ClosedReceiptsOf(PutBackRow row) => unchecked(row.Count * ReceiptsPerPutBack);
 
@@ -126,6 +133,13 @@ internal sealed class PutBacksFeature : Feature
     {
         SharedReceipts.NoteIfIgnored(write, outcome);
         UndoneReceipts.NoteRepair(write, outcome);
+        UnsentMessages.NoteRepair(write, outcome);
+        if (outcome.ImportedAsOf != 0)
+        {
+            PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();
+            row.ImportedAt = write.Context.Time.UnixMilliseconds;
+            Save(write.Tables, write.Entity, row);
+        }
     }
 
     public override void OnDelete(in EntityWrite write)

@@ -14,6 +14,8 @@ internal static class UndoneReceipts
     // It decides replicated state, so it cannot change.
     private const int MaxRepairs = 16;
 
+    private const int MaxExamined = 4096;
+
     /// <summary>Call before a receipt is stored. A refusal gets no clock, since it may have closed its message for good.</summary>
     public static void NoteHandling(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt)
     {
@@ -45,6 +47,23 @@ internal static class UndoneReceipts
         }
 
         return clock;
+    }
+
+    /// <summary>Whether the present state may have had a message that a state with this clock lacks.</summary>
+    public static bool MayHaveHandledSince(EntityTables tables, ReadOnlySpan<byte> entity, ulong stateClock)
+    {
+        PutBackRow repairs = PutBacksFeature.Find(tables, entity) ?? new PutBackRow();
+        byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, "m"u8);
+        int examined = 0;
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        {
+            if (++examined > MaxExamined || Receipt.Parser.ParseFrom(row.Value).HandledAt.Any(clock => clock > stateClock && !Lacks(repairs, clock)))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     public static void NoteRepair(in EntityWrite write, Outcome outcome)

@@ -38,6 +38,8 @@ internal sealed class OwingMachine : IReplicatedStateMachine, IOwingMachine
 
     public void Restore(Stream snapshot) => StateCapture.ReadJson<int>(snapshot);
 
+    public bool KeepsImportHoldAt(int machineVersion) => false;
+
     public IStoredQueues? QueuesAt(int machineVersion) => null;
 
     public IReadOnlyList<QueueStatus> ReadQueues(LogTime now) => HasFailingDisk

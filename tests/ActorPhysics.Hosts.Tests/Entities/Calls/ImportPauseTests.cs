@@ -79,7 +79,7 @@ public sealed class ImportPauseTests
         using Process import = await BeginImportAsync(cluster, ticker);
         await cluster.SucceedsAsync("outbox", "resume", "--timers");
         await EndAsync(import, exitCode: 1);
-        Assert.Contains("ended or replaced the import's pause", await import.StandardError.ReadToEndAsync());
+        Assert.Contains("has ended the import's pause", await import.StandardError.ReadToEndAsync());
 
         string file = Path.Combine(cluster.Folder, "wrong.jsonl");
         await File.WriteAllLinesAsync(file, [worker, Idler.Replace("{}", """{"pay":1}""", StringComparison.Ordinal)]);

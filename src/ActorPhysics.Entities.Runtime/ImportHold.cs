@@ -1,0 +1,45 @@
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>
+/// Keeps the entities that an import has put back apart from all others until it ends, since it may yet put those back.
+/// See docs/design/repair.md.
+/// </summary>
+internal static class ImportHold
+{
+    public const string TransactionWaits =
+        "An import has put the entity back, and transactions wait until it ends. 'actorphysics outbox' shows what ends it.";
+
+    /// <summary>Whether a message has to wait for its sender's sake.</summary>
+    public static bool Delays(ShardView view, Attempt message) =>
+        message.Item.Queue == OwedQueues.Messages && !message.Owner.SequenceEqual(message.Item.Call.Key.Span)
+        && Covers(view.Tables, view.Paused, message.Owner);
+
+    /// <summary>What another entity's message gets in place of being handled; null if it may be handled now.</summary>
+    public static CallReply? FindReply(EntityTables tables, PausedQueues paused, EntityCall call)
+    {
+        if (call.Queued is not { Number: 0 } queued)
+        {
+            return null;
+        }
+
+        if (queued.UnsentSince != 0 && PutBacksFeature.ImportedAt(tables, call.Key.Span) > queued.UnsentSince)
+        {
+            return new CallReply { Kind = ReplyKind.Unsent };
+        }
+
+        return Covers(tables, paused, call.Key.Span) ? new CallReply { Kind = ReplyKind.NoRoom, Time = tables.Horizon } : null;
+    }
+
+    /// <summary>A client waits for a transaction, so the entities of the imports of earlier days are spared.</summary>
+    public static bool DelaysTransactions(EntityTables tables, PausedQueues paused, ReadOnlySpan<byte> entity, LogTime now) =>
+        ImportMarks.HoldMessages(paused) && PutBacksFeature.ImportedAt(tables, entity) is > 0 and var importedAt
+        && now.MillisecondsSince(new LogTime(importedAt)) < Receipts.KeyLifetimeMs;
+
+    private static bool Covers(EntityTables tables, PausedQueues paused, ReadOnlySpan<byte> entity) =>
+        ImportMarks.HoldMessages(paused) && PutBacksFeature.Find(tables, entity) is { Count: > 0 } or { ImportedAt: > 0 };
+}

@@ -1,0 +1,96 @@
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>A payer's message to a wallet is pending when an import brings a line of the payer.</summary>
+public sealed class UnsentMessageTests
+{
+    private const string Payer = "payer/a";
+    private const string Wallet = "wallet/b";
+    private const ulong Backup = Start + 1000;
+
+    private readonly TestShard _shard = new(EntityMachine.Definition.Version);
+
+    [Theory]
+    [InlineData(true, true, ReplyKind.Unsent)]
+    [InlineData(true, false, null)]
+    [InlineData(false, true, null)]
+    internal void It_is_dropped_only_if_neither_state_knows_of_it(bool isSentAfterBackup, bool importsWallet, ReplyKind? expected)
+    {
+        _shard.Wait(isSentAfterBackup ? 1001u : 1000u);
+        _shard.Commit(Payer, Sending(Message(Wallet, "Credit")));
+        _shard.Wait(5000);
+
+        Import(Payer);
+        Import(importsWallet ? Wallet : "wallet/other");
+
+        Assert.Equal(expected, ReplyTo(Assert.Single(_shard.Plan()), PausedQueues.None)?.Kind);
+    }
+
+    [Fact]
+    public void It_goes_out_if_the_put_back_is_taken_back()
+    {
+        _shard.Wait(2000);
+        _shard.Commit(Payer, Sending(Message(Wallet, "Credit")));
+        Import(Payer);
+        Import(Wallet);
+
+        _shard.Commit(Payer, new Outcome { StateClock = 0 });
+
+        Assert.Null(ReplyTo(Assert.Single(_shard.Plan()), PausedQueues.None));
+    }
+
+    [Fact]
+    public void A_question_that_the_line_awaits_goes_out_whatever_its_time()
+    {
+        _shard.Wait(2000);
+        _shard.Commit(Payer, Sending(PutBackWallet.Question(Wallet)));
+
+        Import(Payer, _shard.Export(Payer));
+        Import(Wallet);
+
+        Assert.Null(ReplyTo(Assert.Single(_shard.Plan()), PausedQueues.None));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_dropped_question_gets_no_answer_unless_it_is_one_of_several(bool isOneOfSeveral)
+    {
+        _shard.Wait(2000);
+        Send question = PutBackWallet.Question(Wallet);
+        _shard.Commit(Payer, Sending(isOneOfSeveral ? new Send(Message(Payer, "Answers")) { Questions = { question } } : question));
+        Import(Payer);
+        Import(Wallet);
+
+        Attempt attempt = Assert.Single(_shard.Plan());
+        _shard.End(attempt, EntityDeliverer.ResultOf(attempt, ReplyTo(attempt, PausedQueues.None)!));
+
+        string[] failures = isOneOfSeveral ? ["A put-back of both entities has undone the request."] : [];
+        Assert.Equal(failures, _shard.Plan().Select(answer => Assert.Single(answer.Item.Call.Message.Parts).Answer.Failure));
+        Assert.Empty(_shard.Machine.ReadDead());
+    }
+
+    [Theory]
+    [InlineData(true, ReplyKind.NoRoom)]
+    [InlineData(false, null)]
+    internal void A_message_to_an_imported_entity_waits_during_the_hold(bool importsWallet, ReplyKind? expected)
+    {
+        _shard.Wait(2000);
+        Import(importsWallet ? Wallet : "wallet/other");
+
+        _shard.Commit(Payer, Sending(Message(Wallet, "Credit")));
+
+        Assert.Equal(expected, ReplyTo(Assert.Single(_shard.Plan()), ImportMarks.AllWithHold)?.Kind);
+    }
+
+    private void Import(string entity, PutBack? line = null) =>
+        _shard.Commit(entity, new Outcome { PutBack = line ?? new PutBack(), StateClock = 1, ImportedAsOf = Backup });
+
+    private CallReply? ReplyTo(Attempt attempt, PausedQueues paused) => ImportHold.FindReply(
+        _shard.Machine.Tables, paused, new EntityCall(attempt.Item.Call) { Queued = new Queued { UnsentSince = attempt.Item.UnsentSince } });
+}
