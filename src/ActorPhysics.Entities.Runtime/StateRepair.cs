@@ -106,6 +106,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         }
 
         outcome.ImportedAsOf = ImportedAsOf;
+        if (marks.IsImportHeld && outcome is { ImportedAsOf: not 0, StateClock: not 0 })
+        {
+            outcome.PutBack = new PutBack(outcome.PutBack) { ForgetsSince = ImportedAsOf };
+        }
+
         if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })
         {
             // A state alone also ends the wait of the entity's messages.

@@ -66,7 +66,7 @@ internal static class RepeatedWork
     {
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
-            if (command.Commit.Outcomes[i].ImportedAsOf != 0)
+            if (command.Commit.Outcomes[i] is { ImportedAsOf: not 0 } or { PutBack.ForgetsSince: not 0 })
             {
                 return true;
             }

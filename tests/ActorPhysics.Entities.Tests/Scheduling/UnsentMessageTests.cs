@@ -88,6 +88,47 @@ public sealed class UnsentMessageTests
         Assert.Equal(expected, ReplyTo(Assert.Single(_shard.Plan()), ImportMarks.AllWithHold)?.Kind);
     }
 
+    [Theory]
+    [InlineData("asked")]
+    [InlineData("answered")]
+    [InlineData("gathered")]
+    public void Within_a_hold_no_answer_comes_to_a_question_that_the_line_has_not_asked(string stage)
+    {
+        _shard.Wait(2000);
+        Send question = PutBackWallet.Question(Wallet);
+        _shard.Commit(Payer, Sending(stage == "gathered" ? new Send(Message(Payer, "Answers")) { Questions = { question } } : question));
+        Attempt asking = Assert.Single(_shard.Plan());
+        List<Attempt> answers = stage == "asked" ? [] : Answer();
+
+        Import(Payer, new PutBack { ForgetsSince = Backup });
+
+        answers = stage == "asked" ? Answer() : answers;
+        Assert.Equal(stage == "asked" ? [] : [Verdict.Conflict], answers.Select(answer => _shard.Handle(answer)));
+        Assert.Empty(_shard.Machine.ReadDead());
+
+        List<Attempt> Answer()
+        {
+            _shard.End(asking, AttemptResult.Done() with { Settlement = Questions.SettlementOf(new CallReply()) });
+            return _shard.Plan();
+        }
+    }
+
+    [Fact]
+    public void Within_a_hold_an_own_message_is_a_dead_letter_and_the_answer_of_another_system_comes()
+    {
+        _shard.Wait(2000);
+        _shard.Commit(Payer, Sending(Call("cards"), Message(Payer, "Finish")));
+        List<Attempt> attempts = _shard.Plan();
+        _shard.End(attempts.Single(each => each.Item.Queue == "cards"), AttemptResult.Done() with { Settlement = new() { Answer = new() } });
+        Assert.Empty(_shard.Plan());
+
+        Import(Payer, new PutBack { ForgetsSince = Backup });
+
+        Assert.Equal(Verdict.Conflict, _shard.Handle(attempts.Single(each => each.Item.Queue != "cards")));
+        Assert.Equal(Verdict.Done, _shard.Handle(Assert.Single(_shard.Plan())));
+        Assert.Contains("Finish", Assert.Single(_shard.Machine.ReadDead()).Reason, StringComparison.Ordinal);
+    }
+
     private void Import(string entity, PutBack? line = null) =>
         _shard.Commit(entity, new Outcome { PutBack = line ?? new PutBack(), StateClock = 1, ImportedAsOf = Backup });
 

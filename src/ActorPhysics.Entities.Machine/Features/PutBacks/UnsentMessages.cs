@@ -15,6 +15,11 @@ internal static class UnsentMessages
     public static bool IsToOther(ReadOnlySpan<byte> sender, OwedItem item) =>
         item is { Queue: OwedQueues.Messages, Call.Message.Name: not ['$', ..] } && !sender.SequenceEqual(item.Call.Key.Span);
 
+    /// <summary>Whether it was first queued after the time. False if it is held or requeued, since an operator decides about those.</summary>
+    public static bool IsYounger(OwedItem item, ulong time) =>
+        item is { HeldAs.IsEmpty: true, IsInherited: false } && item.ClosedReceipts % PutBacksFeature.ReceiptsPerPutBack == 0
+        && Math.Min(item.Since, item.FirstRun?.From ?? item.Since) > time;
+
     /// <summary>A state of an unknown time counts as having sent them all.</summary>
     public static void NoteRepair(in EntityWrite write, Outcome outcome)
     {
@@ -28,9 +33,7 @@ internal static class UnsentMessages
         OwedItem[] pending = [.. OwedListing.ReadPendingOf(write.Tables, write.Key)];
         foreach (OwedItem item in pending)
         {
-            // An operator decides about a held or requeued message.
-            bool isUnsent = item is { HeldAs.IsEmpty: true, ClosedReceipts: 0, IsInherited: false } && IsToOther(write.Entity, item)
-                && Math.Min(item.Since, item.FirstRun?.From ?? item.Since) > asOf && !ofLine.Contains(item.Id)
+            bool isUnsent = IsToOther(write.Entity, item) && IsYounger(item, asOf) && !ofLine.Contains(item.Id)
                 && ErasedWork.MarkOf(write.Tables, write.Entity, item) == 0;
             if (item.UnsentSince != (isUnsent ? asOf : 0))
             {

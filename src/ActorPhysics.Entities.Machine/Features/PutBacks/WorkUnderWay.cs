@@ -34,7 +34,7 @@ internal static class WorkUnderWay
         else
         {
             // Staged timers are too many to be read here, so anything may follow from them.
-            MarkWorkOfHandlers(write, row, pending, awaited, hasStagedTimers ? null : RootsOfRepeatedWork(write, back, awaited));
+            MarkWorkOfHandlers(write, back, row, pending, awaited, hasStagedTimers ? null : RootsOfRepeatedWork(write, back, awaited));
             RuleOutRequeuedFirings(write, back, owed);
             (row.Clock, row.DeadRepeats) = (tables.Clock, 0);
         }
@@ -77,14 +77,17 @@ internal static class WorkUnderWay
 
     /// <param name="repeatedRoots">Null if they are unknown.</param>
     private static void MarkWorkOfHandlers(
-        in EntityWrite write, PutBackRow row, OwedItem[] pending, AwaitedAnswers awaited, HashSet<string>? repeatedRoots)
+        in EntityWrite write, PutBack back, PutBackRow row, OwedItem[] pending, AwaitedAnswers awaited, HashSet<string>? repeatedRoots)
     {
         foreach (OwedItem item in pending.Where(static item => IsOfHandler(item.Call.Message)))
         {
             // The line may be from after the first time of what an earlier put-back repeats.
             bool mayComeTwice = repeatedRoots?.Contains(EffectIds.RootOf(item.Id)) != false || (row.Count > 1 && item.FirstRun is not null);
-            bool isUndone = awaited.FindIsUndone(item) ?? (item.IsUndone || mayComeTwice);
-            if (isUndone != item.IsUndone)
+            bool isUndone = awaited.FindIsUndone(item) ?? (item.IsUndone || mayComeTwice || IsForgotten(back, item));
+
+            // To drop the answer of another entity is the same as to have handled it just before the put-back.
+            bool needsNoLetter = isUndone && !mayComeTwice && IsForgotten(back, item) && IsOfQuestion(write.Key, item);
+            if (isUndone != item.IsUndone && !needsNoLetter)
             {
                 UndoneMessages.NoteChange(write, item, isUndone);
             }
@@ -92,6 +95,14 @@ internal static class WorkUnderWay
             Mark(write, item, isUndone);
         }
     }
+
+    /// <summary>Whether it may be the second half of a transfer whose first half the import undoes. What another system has done stays.</summary>
+    private static bool IsForgotten(PutBack back, OwedItem item) =>
+        back.ForgetsSince != 0 && UnsentMessages.IsYounger(item, back.ForgetsSince)
+        && item is { Queue: OwedQueues.Messages, Call.Message.Answer: null or { Entity.Length: > 0 } };
+
+    private static bool IsOfQuestion(ByteString entity, OwedItem item) =>
+        item.Call.Key != entity || item.Call.Message is { Answer: not null } or { Parts.Count: > 0 };
 
     /// <summary>A repeating timer's firing that was given up and requeued is a message, beside which the line's timer would fire.</summary>
     private static void RuleOutRequeuedFirings(in EntityWrite write, PutBack back, OwedItem[] owed)

@@ -84,6 +84,21 @@ public sealed class ImportBooksTests
     }
 
     [Fact]
+    public async Task An_entity_gets_no_answer_to_a_question_that_its_line_has_not_asked()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        Dictionary<string, string> lines = await BackUpAndPayAsync(cluster, payment: null);
+        await cluster.SucceedsAsync("entities", "pause", "purse", "a");
+        await cluster.EntitiesOf(1).Get("purse", "a").AskAsync(new Pay("outsider", Way.Question));
+
+        await ImportAsync(cluster, lines["a"], lines["b"]);
+        await cluster.SucceedsAsync("entities", "resume", "purse", "a");
+
+        await SettleAsync(cluster);
+        Assert.Equal((0, Amount), ((await ReadAsync(cluster, "a")).Answers, (await ReadAsync(cluster, "outsider")).Cents));
+    }
+
+    [Fact]
     public async Task A_transfer_from_outside_the_file_arrives_once_the_import_has_ended()
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
