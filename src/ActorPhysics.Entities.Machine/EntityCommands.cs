@@ -172,6 +172,7 @@ internal static class EntityCommands
             Conclude(write, outcome, origin, reply);
         }
 
+        UnsentMessages.NoteRepair(write, outcome);
         if (outcome.PutBack is { AsOf: not 0 and var asOf })
         {
             StepRequestsFeature.Undo(write, asOf);

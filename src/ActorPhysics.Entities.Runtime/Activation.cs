@@ -276,7 +276,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             }
             else if (_calls[0].Call.Load is { Transaction: not 0 } && AwaitsImport(replica))
             {
-                EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, ImportHold.TransactionWaits));
+                EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Refused, Names.AwaitsImport));
             }
             else if (_calls[0].Call.Load is not null)
             {

@@ -11,9 +11,6 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal static class ImportHold
 {
-    public const string TransactionWaits =
-        "An import has put the entity back, and transactions wait until it ends. 'actorphysics outbox' shows what ends it.";
-
     /// <summary>Whether a message has to wait for its sender's sake.</summary>
     public static bool Delays(ShardView view, Attempt message) =>
         message.Item.Queue == OwedQueues.Messages && !message.Owner.SequenceEqual(message.Item.Call.Key.Span)

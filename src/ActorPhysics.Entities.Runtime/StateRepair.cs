@@ -91,7 +91,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
         }
 
-        if (outcome.PutBack is { Sent.Count: > 0 } && machineVersion is > 1 and < EntityRequests.KeptLettersVersion)
+        if (outcome.PutBack is { Sent.Count: > 0 } && machineVersion is > 1 and < EntityRequests.KeptRepeatsVersion)
         {
             // No receiver would handle them.
             outcome.PutBack = outcome.PutBack.Clone();
@@ -137,11 +137,12 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 
     /// <summary>
     /// Other entities may count a timer's firings, so one that has gone on is a difference unless its work may be done twice. So is a handled
-    /// message, whose repeat the entity may have to pass on.
+    /// message, whose repeat the entity may have to pass on, and one under way whose other half the import may undo.
     /// </summary>
     private bool HasSameContents(ulong version)
     {
-        if (Repair.PutBack is null or { Sent.Count: > 0 } || Repair.SameAtVersion != version || marks.HasHandledSinceBackup)
+        if (Repair.PutBack is null or { Sent.Count: > 0 } || Repair.SameAtVersion != version || marks.HasHandledSinceBackup
+            || marks is { IsImportHeld: true, HasYoungerMessages: true })
         {
             return Repair.PutBack is null;
         }

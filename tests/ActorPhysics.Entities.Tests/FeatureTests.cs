@@ -27,6 +27,9 @@ public sealed partial class FeatureTests
     // It lies in an entity's row, and is no part of its state.
     private const string ReplyInRow = "secret-call!";
 
+    // Of the owed work, an export has only what the state waits for.
+    private const string AwaitedQuestion = "secret-question!";
+
     private static readonly string LargeState = $$"""{"name":"secret-name!","padding":"{{new string('a', 3000)}}","count":0}""";
 
     // These have rows only in the middle of a large job, or under an earlier version of the machine.
@@ -123,7 +126,8 @@ public sealed partial class FeatureTests
         HashSet<string> exported = SecretsIn([Encoding.Latin1.GetString([.. export])]);
 
         string[] declared = [.. Moving.Where(table => table.IsExported).SelectMany(table => RowsOf(_shard.Machine, table.Id))];
-        Assert.Equal(SecretsIn(declared).Except([ReplyInRow]).Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
+        IEnumerable<string> expected = SecretsIn(declared).Except([ReplyInRow]).Append(AwaitedQuestion);
+        Assert.Equal(expected.Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -266,7 +270,7 @@ public sealed partial class FeatureTests
     /// <summary>A new feature stores a text of the form "secret-word!" here.</summary>
     private void Fill(string entity)
     {
-        var question = new Send { Entity = Bytes("t/other"), Message = MessageWith("secret-question!"), WantsAnswer = true };
+        var question = new Send { Entity = Bytes("t/other"), Message = MessageWith(AwaitedQuestion), WantsAnswer = true };
         var call = new Send { Destination = "cards", Message = MessageWith("secret-message!"), Name = "pay", Deadline = TestShard.Start + 60_000 };
         var item = new Item { Key = Bytes("k"), Value = Bytes("secret-item!") };
         Commit(entity, new Outcome

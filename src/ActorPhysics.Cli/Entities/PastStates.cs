@@ -70,7 +70,8 @@ internal sealed class PastStates
     }
 
     public static void WarnOfAwaited(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(
-        $"check {key.ToStringUtf8()}: it was waiting for an answer or for its own message, which does not come a second time"));
+        $"check {key.ToStringUtf8()}: it was waiting for an answer or for its own message, which does not come a second time. "
+        + "If it had asked an entity that you put back too, that one may lack the request"));
 
     public static void WarnOfUnsettled(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(
         $"check {key.ToStringUtf8()}: a transaction, split or merge was changing it, and the export has what it was before"));

@@ -14,6 +14,8 @@ namespace ActorPhysics.Entities.Transactions;
 /// <summary>What a transaction, or a <see cref="TransactionRound"/>, has read of one entity and done to it.</summary>
 internal sealed class EntityCopy(ByteString key)
 {
+    private static readonly TimeSpan ImportPollInterval = TimeSpan.FromMilliseconds(200);
+
     public const string HandlersMustRunOnNodes =
         "this cluster runs handlers only on its nodes (entities.handlers-on-nodes-only), so a transaction needs a client without entity code: "
         + "see AddRemoteEntityClient";
@@ -48,7 +50,7 @@ internal sealed class EntityCopy(ByteString key)
         try
         {
             var load = new EntityCall { Key = key, Load = new Hold(hold) { RunsOnNodes = saysRunsOnNodes } };
-            Reply<ReadOnlyMemory<byte>> loaded = await caller.SendAsync(load, limit.Remaining, cancellation).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> loaded = await SendAsync(caller, load, limit, cancellation).ConfigureAwait(false);
             Begin(caller, EntityRow.Parser.ParseFrom(loaded.Result.Span));
         }
         catch (RequestRefusedException refusal) when (caller.IsOfNode && !saysRunsOnNodes && refusal.Outcome == ResponseOutcome.Refused)
@@ -169,6 +171,28 @@ internal sealed class EntityCopy(ByteString key)
         catch (OutcomeUnknownException)
         {
             throw new RequestTimedOutException($"The transaction could not read the items of '{key.ToStringUtf8()}'.");
+        }
+    }
+
+    /// <summary>It gives up ahead of the transaction's own time limit, whose message would not name the import.</summary>
+    private static async ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(
+        EntityCaller caller, EntityCall load, TimeLimit limit, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                return await caller.SendAsync(load, limit.Remaining, cancellation).ConfigureAwait(false);
+            }
+            catch (RequestRefusedException refusal) when (refusal.Message.Contains(Names.AwaitsImport, StringComparison.Ordinal))
+            {
+                if (limit.Remaining < 2 * ImportPollInterval)
+                {
+                    throw new RequestTimedOutException($"The transaction could not read '{load.Key.ToStringUtf8()}'. {Names.AwaitsImport}");
+                }
+
+                await Task.Delay(ImportPollInterval, caller.Clock, cancellation).ConfigureAwait(false);
+            }
         }
     }
 }

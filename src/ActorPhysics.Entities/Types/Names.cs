@@ -15,6 +15,8 @@ internal static class Names
 
     public const string PutBackOvertaken = "It was deleted meanwhile, or another import is putting it back. Run the import again.";
 
+    public const string AwaitsImport = "An import has put it back, so transactions wait until that ends. 'actorphysics outbox' says what ends it.";
+
     public const string ImportPauseEnded = "The import's pause has ended.";
 
     public static readonly ByteString RepairChanged = ByteString.CopyFromUtf8("true");

@@ -182,9 +182,10 @@ internal static class EntityRequests
         and { IsOfClient: false, Skipped: null or { From: <= MaxTime, To: <= MaxTime } };
 
     public static bool IsValidInPutBack(AwaitedWork work) =>
-        work is { Id.Length: EffectIdBytes, Since: <= MaxTime, Send: { HasCancel: false, Questions.Count: 0 } } && IsValid(work.Send);
+        work is { Id.Length: EffectIdBytes, Since: <= MaxTime, Send: { HasCancel: false, Questions.Count: 0 } } && IsValid(work.Send)
+        && (work.Parts.Count == 0 || IsValidAsGather(work));
 
-    public static bool IsValidAsSent(AwaitedWork work) => IsValidInPutBack(work) && work.Send is { HasEntity: true, WantsAnswer: false };
+    public static bool IsValidAsSent(AwaitedWork work) => IsValidInPutBack(work) && work is { Send.HasEntity: true, Parts.Count: 0 };
 
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
@@ -376,6 +377,11 @@ internal static class EntityRequests
         back is { AsOf: <= MaxTime, KeepsTimersSince: <= MaxTime }
         && back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack)
         && back.Sent.All(IsValidAsSent);
+
+    private static bool IsValidAsGather(AwaitedWork work) =>
+        work is { Send: { HasEntity: true, WantsAnswer: false }, IsCancelled: false, Parts.Count: <= MaxQuestions }
+        && work.Parts.All(static part => IsValidAsSent(part) && part.Send is { WantsAnswer: true } or { Message.Answer: not null })
+        && work.Parts.Any(static part => part.Send.WantsAnswer);
 
     private static bool IsValid(PutBackPage page) =>
         page is { Token: not 0, Number: > 0 } && (page.Items is null || IsValid(page.Items))

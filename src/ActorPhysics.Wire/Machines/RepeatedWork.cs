@@ -66,7 +66,8 @@ internal static class RepeatedWork
     {
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
-            if (command.Commit.Outcomes[i] is { ImportedAsOf: not 0 } or { PutBack.ForgetsSince: not 0 })
+            Outcome outcome = command.Commit.Outcomes[i];
+            if (outcome.ImportedAsOf != 0 || (outcome.PutBack is { } back && IsOfImport(back)))
             {
                 return true;
             }
@@ -94,6 +95,9 @@ internal static class RepeatedWork
             send.Subject = "";
         }
     }
+
+    private static bool IsOfImport(PutBack back) =>
+        back.ForgetsSince != 0 || back.Awaited.Any(static work => work.Parts.Count > 0) || back.Sent.Any(static work => work.Send.WantsAnswer);
 
     private static bool HasFirstRun(Outcome outcome) =>
         outcome.Origin?.FirstRun is not null || HasFirstRun(outcome.Timers) || HasFirstRun(outcome.PutBack?.Timers)

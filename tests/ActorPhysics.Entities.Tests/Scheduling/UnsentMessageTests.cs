@@ -129,6 +129,36 @@ public sealed class UnsentMessageTests
         Assert.Contains("Finish", Assert.Single(_shard.Machine.ReadDead()).Reason, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void A_letter_that_the_line_has_not_sent_needs_a_forced_requeue(bool isSentAfterBackup, int requeued)
+    {
+        _shard.Wait(isSentAfterBackup ? 1001u : 1000u);
+        _shard.Commit(Payer, Sending(Message(Wallet, "Credit")));
+        _shard.Wait(5000);
+        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Dead("The build is faulty."));
+        Assert.Empty(_shard.Plan());
+
+        Import(Payer);
+
+        Assert.Equal(isSentAfterBackup, Assert.Single(_shard.Machine.ReadDead()).Reason.Contains("was put back", StringComparison.Ordinal));
+        Assert.Equal(requeued, _shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        Assert.Equal(1 - requeued, _shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
+    }
+
+    [Fact]
+    public void The_message_of_an_entity_that_equals_its_line_is_dropped_too()
+    {
+        _shard.Wait(2000);
+        _shard.Commit(Payer, Sending(Message(Wallet, "Credit")));
+
+        _shard.Commit(Payer, new Outcome { IsRewrite = true, ImportedAsOf = Backup });
+        Import(Wallet);
+
+        Assert.Equal(ReplyKind.Unsent, ReplyTo(Assert.Single(_shard.Plan()), PausedQueues.None)?.Kind);
+    }
+
     private void Import(string entity, PutBack? line = null) =>
         _shard.Commit(entity, new Outcome { PutBack = line ?? new PutBack(), StateClock = 1, ImportedAsOf = Backup });
 

@@ -131,6 +131,9 @@ internal static class Questions
         }
     }
 
+    public static byte[] GatherKeyOf(ReadOnlySpan<byte> entity, ulong gather) =>
+        EntityKeys.Owned(EntityTable.Gathers, entity, StreamKeys.Number((long)gather));
+
     private static string AskedBy(OwedItem question)
     {
         ReadOnlySpan<byte> key = question.Call.Key.Span;
@@ -186,7 +189,4 @@ internal static class Questions
         answers.AfterErasure = ErasedWork.MarkOf(tables, entity, question);
         Sends.QueueAnswer(tables, context, entity, question, answers);
     }
-
-    private static byte[] GatherKeyOf(ReadOnlySpan<byte> entity, ulong gather) =>
-        EntityKeys.Owned(EntityTable.Gathers, entity, StreamKeys.Number((long)gather));
 }

@@ -1,4 +1,3 @@
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -6,8 +5,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
-/// The messages that an entity in a backup has sent to others, and whose states may lack them. A put-back sends them again under their ids, so only
-/// a receiver with <see cref="UndoneReceipts"/> handles them. See docs/design/repair.md.
+/// The messages and timed-out questions that an entity in a backup has sent to others, and whose states may lack them. A put-back sends them again
+/// under their ids, so only a receiver with <see cref="UndoneReceipts"/> handles them. See docs/design/repair.md.
 /// </summary>
 internal static class ExportedMessages
 {
@@ -46,6 +45,8 @@ internal static class ExportedMessages
             OwedItem item = ExportedRequests.ItemOf(write, work);
             if (item.Id == work.Id)
             {
+                item.IsAnswered = work.Send.WantsAnswer;
+
                 // In another cluster, a receiver has no receipt for a message that its state has had.
                 HeldCalls.RaiseDoubt(item, write.Commit.ExpectedVersion == 0 ? KeyDoubt.Order : KeyDoubt.None);
                 write.Tables.Lanes.Add(write.Context, write.Entity, item);
@@ -54,6 +55,6 @@ internal static class ExportedMessages
     }
 
     private static bool IsToOther(EntityTables tables, ByteString entity, OwedItem item) =>
-        item is { Queue: OwedQueues.Messages, Call.AnswerToken: 0 } && item.Call.Key != entity && WorkUnderWay.IsOfHandler(item.Call.Message)
-        && ErasedWork.MarkOf(tables, entity.Span, item) == 0;
+        item is { IsUndone: false, UnsentSince: 0 } and ({ Call.AnswerToken: 0 } or { IsAnswered: true })
+        && UnsentMessages.IsToOther(entity.Span, item) && ErasedWork.MarkOf(tables, entity.Span, item) == 0;
 }

@@ -24,17 +24,25 @@ internal static class ExportedRequests
     {
         bool hasAll = true;
         int bytes = 0;
-        IEnumerable<OwedItem> awaited = OwedListing.ReadPendingOf(tables, entity).Where(item => IsAwaited(tables, entity, item));
+        OwedItem[] awaited = [.. OwedListing.ReadPendingOf(tables, entity).Where(item => IsAwaited(tables, entity, item))];
+        ILookup<ulong, OwedItem> gathers = awaited.ToLookup(static item => item.Gather);
+        HashSet<ulong> gathersRead = [];
         foreach (OwedItem item in awaited.OrderBy(item => !StepItems.IsReturnedStart(item.Call.Message)).ThenBy(item => item.Number))
         {
-            if (item is not ({ Call.AnswerToken: not 0, Gather: 0 } or { Call.Message: { Answer: not null } or { Parts.Count: > 0 } }))
+            if (item.Gather != 0 && !gathersRead.Add(item.Gather))
+            {
+                continue;
+            }
+
+            AwaitedWork? work = item.Gather == 0
+                ? Read(tables, entity, headStarts, item)
+                : ExportedGathers.Read(tables, entity, headStarts, [.. gathers[item.Gather]]);
+            if (work is null)
             {
                 hasAll = false;
                 continue;
             }
 
-            AwaitedWork work = ToExported(entity, item);
-            work.Send.HeadStartMs = headStarts.Of(tables, item);
             bytes += work.CalculateSize();
             if (bytes > MaxBytes || contents.Awaited.Count == EntityRequests.MaxPageRows)
             {
@@ -47,9 +55,11 @@ internal static class ExportedRequests
         return hasAll;
     }
 
-    public static void PutBack(in EntityWrite write, PutBackRow row, IList<AwaitedWork> awaited)
+    public static void PutBack(in EntityWrite write, PutBackRow row, PutBack back)
     {
+        IList<AwaitedWork> awaited = back.Awaited;
         HashSet<ByteString> coming = awaited.Count == 0 ? [] : ReadComingAnswers(write.Tables, write.Key, write.Context.MachineVersion);
+        List<AwaitedWork> answered = [];
         foreach (AwaitedWork work in awaited)
         {
             OwedItem item = ItemOf(write, work);
@@ -67,6 +77,7 @@ internal static class ExportedRequests
 
             if (isComing)
             {
+                answered.AddRange(back.ForgetsSince == 0 ? [] : [work, .. work.Parts]);
                 continue;
             }
 
@@ -82,11 +93,17 @@ internal static class ExportedRequests
                 Settlement end = LoggedAttempts.TakeBestEnd(item, Sends.SettlementOf(item, Ending.Cancelled, mayHaveHappened: true));
                 Sends.Conclude(write.Tables, write.Context, write.Entity, item, end);
             }
+            else if (work.Parts.Count > 0)
+            {
+                ExportedGathers.PutBack(write, item, work.Parts);
+            }
             else
             {
                 write.Tables.Lanes.Add(write.Context, write.Entity, item);
             }
         }
+
+        AskAgain(write, answered);
     }
 
     public static ByteString AnswerIdOf(OwedItem item) => item.Call.AnswerToken == 0 ? item.Id : EffectIds.OfAnswer(item.Id);
@@ -135,6 +152,36 @@ internal static class ExportedRequests
         }
 
         return item;
+    }
+
+    /// <summary>Null for a message that the runtime sends to the entity itself.</summary>
+    private static AwaitedWork? Read(EntityTables tables, ByteString entity, ExportedHeadStarts headStarts, OwedItem item)
+    {
+        if (item.Call is { AnswerToken: 0, Message: { Answer: null, Parts.Count: 0 } } && !WorkUnderWay.IsOfHandler(item.Call.Message))
+        {
+            return null;
+        }
+
+        AwaitedWork work = ToExported(entity, item);
+        work.Send.HeadStartMs = headStarts.Of(tables, item);
+        return work;
+    }
+
+    /// <summary>The answers to these questions are on their way, but the import may undo what the asked entities have done for them.</summary>
+    private static void AskAgain(in EntityWrite write, List<AwaitedWork> requests)
+    {
+        IEnumerable<OwedItem> pending = OwedListing.ReadPendingOf(write.Tables, write.Key).Take(requests.Count == 0 ? 0 : MaxExamined);
+        HashSet<ByteString> repeats = [.. pending.Where(static item => item.FirstRun is not null).Select(static item => item.Id)];
+        foreach (AwaitedWork work in requests)
+        {
+            OwedItem question = ItemOf(write, work);
+            if (Questions.IsQuestion(question) && UnsentMessages.IsToOther(write.Entity, question) && !repeats.Contains(question.Id))
+            {
+                question.IsUndone = true;
+                question.Deadline = 0;
+                write.Tables.Lanes.Add(write.Context, write.Entity, question);
+            }
+        }
     }
 
     /// <summary>The work of an entity that a restore has erased has waited for this put-back, and counts again.</summary>

@@ -126,14 +126,13 @@ internal sealed class PutBacksFeature : Feature
         WorkUnderWay.Undo(write, back, row, hasStagedTimers);
         Save(write.Tables, write.Entity, row);
         ExportedMessages.PutBack(write, back.Sent);
-        ExportedRequests.PutBack(write, row, back.Awaited);
+        ExportedRequests.PutBack(write, row, back);
     }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
         SharedReceipts.NoteIfIgnored(write, outcome);
         UndoneReceipts.NoteRepair(write, outcome);
-        UnsentMessages.NoteRepair(write, outcome);
         if (outcome.ImportedAsOf != 0)
         {
             PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();

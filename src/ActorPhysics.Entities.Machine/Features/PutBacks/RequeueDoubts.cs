@@ -4,9 +4,12 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Machine;
 
-/// <summary>Decides whether a requeue could have an entity that was put back handle one of its <see cref="UndoneMessages"/> twice.</summary>
+/// <summary>Decides whether a requeue after a put-back could have a letter handled twice, or finish a transfer that was undone.</summary>
 internal static class RequeueDoubts
 {
+    private const string OfUndoneTime =
+        "Its entity was put back to a time before it. If it is one half of a transfer, the other half may be undone, so drop it.";
+
     /// <summary>Call when a dead letter is added or removed. The repeated work goes on if one of its own letters is requeued.</summary>
     public static void CountLetter(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item, int change)
     {
@@ -32,7 +35,28 @@ internal static class RequeueDoubts
             : null;
 
     /// <summary>Why only a forced requeue takes the letter; null if any does. The text is not stored.</summary>
-    public static string? Find(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead)
+    public static string? Find(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead) =>
+        FindRepeat(tables, entity, dead) ?? (!dead.Item.IsIdempotent && UnsentMessages.IsUndoneLetter(tables, entity, dead) ? OfUndoneTime : null);
+
+    /// <summary>What follows the reason in a listing, for a letter from before its entity's last put-back.</summary>
+    public static string Describe(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead)
+    {
+        if (FindClosedReceiptsOfRepeat(tables, entity, dead) is null && !UnsentMessages.IsUndoneLetter(tables, entity, dead))
+        {
+            return "";
+        }
+
+        string stop = dead.Reason.EndsWith('.') ? "" : ".";
+        string result = dead.Item.Call.Message.Answer switch
+        {
+            null => "",
+            { HasBody: true } => " The answer is a success.",
+            _ => " The answer is a refusal or a failure.",
+        };
+        return $"{stop}{result} {Find(tables, entity, dead)}".TrimEnd();
+    }
+
+    private static string? FindRepeat(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead)
     {
         if (dead.Item.IsIdempotent || FindClosedReceiptsOfRepeat(tables, entity, dead) is null)
         {
@@ -59,23 +83,5 @@ internal static class RequeueDoubts
         return timers.Count == UndoneMessages.MaxExamined || pending.Length == UndoneMessages.MaxExamined
             ? "Its entity has too much work to tell whether that repeats it. Force it if it stays once the overdue timers have run."
             : null;
-    }
-
-    /// <summary>What follows the reason in a listing, for a letter from before its entity's last put-back.</summary>
-    public static string Describe(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead)
-    {
-        if (FindClosedReceiptsOfRepeat(tables, entity, dead) is null)
-        {
-            return "";
-        }
-
-        string stop = dead.Reason.EndsWith('.') ? "" : ".";
-        string result = dead.Item.Call.Message.Answer switch
-        {
-            null => "",
-            { HasBody: true } => " The answer is a success.",
-            _ => " The answer is a refusal or a failure.",
-        };
-        return $"{stop}{result} {Find(tables, entity, dead)}".TrimEnd();
     }
 }

@@ -52,7 +52,7 @@ internal static class UndoneReceipts
     /// <summary>Whether the present state may have had a message that a state with this clock lacks.</summary>
     public static bool MayHaveHandledSince(EntityTables tables, ReadOnlySpan<byte> entity, ulong stateClock)
     {
-        PutBackRow repairs = PutBacksFeature.Find(tables, entity) ?? new PutBackRow();
+        IList<ClockRange> repairs = PutBacksFeature.Find(tables, entity)?.UndoneReceipts ?? [];
         byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, "m"u8);
         int examined = 0;
         for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
@@ -74,25 +74,29 @@ internal static class UndoneReceipts
         }
 
         PutBackRow row = PutBacksFeature.Find(write.Tables, write.Entity) ?? new PutBackRow();
-        row.UndoneReceipts.Add(new ClockRange { From = outcome.StateClock, To = write.Tables.Tick(write.Context.Time) });
-        if (row.UndoneReceipts.Count > MaxRepairs)
-        {
-            row.UndoneReceipts.RemoveAt(0);
-        }
-
+        Append(row.UndoneReceipts, new ClockRange { From = outcome.StateClock, To = write.Tables.Tick(write.Context.Time) });
         PutBacksFeature.Save(write.Tables, write.Entity, row);
+    }
+
+    public static void Append(IList<ClockRange> repairs, ClockRange repair)
+    {
+        repairs.Add(repair);
+        if (repairs.Count > MaxRepairs)
+        {
+            repairs.RemoveAt(0);
+        }
     }
 
     /// <summary>Whether a sender that was put back repeats the message, and the entity's state lacks each time that it was handled.</summary>
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt) =>
         receipt.HandledAt.Count > 0 && IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
-        && receipt.HandledAt.All(clock => Lacks(row, clock));
+        && receipt.HandledAt.All(clock => Lacks(row.UndoneReceipts, clock));
 
     /// <summary>Follows the state's history back. A repair after the backup of a later one is not part of it.</summary>
-    private static bool Lacks(PutBackRow row, ulong clock)
+    public static bool Lacks(IList<ClockRange> repairs, ulong clock)
     {
         ulong through = ulong.MaxValue;
-        foreach (ClockRange repair in row.UndoneReceipts.Reverse())
+        foreach (ClockRange repair in repairs.Reverse())
         {
             if (repair.To > through)
             {

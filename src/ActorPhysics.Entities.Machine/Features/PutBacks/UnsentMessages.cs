@@ -20,16 +20,35 @@ internal static class UnsentMessages
         item is { HeldAs.IsEmpty: true, IsInherited: false } && item.ClosedReceipts % PutBacksFeature.ReceiptsPerPutBack == 0
         && Math.Min(item.Since, item.FirstRun?.From ?? item.Since) > time;
 
-    /// <summary>A state of an unknown time counts as having sent them all.</summary>
+    /// <summary>Whether the item may be a half of a transfer. What another system has done is none, since no import undoes that.</summary>
+    public static bool IsAmongEntities(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.Message.Answer: null or { Entity.Length: > 0 } };
+
+    /// <summary>Whether an entity that equals its line has work under way that the line does not know.</summary>
+    public static bool MayHaveYounger(EntityTables tables, ByteString entity, ulong asOf) => OwedListing.ReadPendingOf(tables, entity).Index()
+        .Any(each => each.Index == UndoneMessages.MaxExamined || (IsAmongEntities(each.Item) && IsYounger(each.Item, asOf)));
+
+    /// <summary>Whether the letter was last queued in a time that a put-back of its entity has undone.</summary>
+    public static bool IsUndoneLetter(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead) =>
+        dead.Item is { HeldAs.IsEmpty: true, Call.Message.Name: not ['$', ..] } && IsAmongEntities(dead.Item)
+        && PutBacksFeature.Find(tables, entity) is { } row && UndoneReceipts.Lacks(row.UndoneSends, dead.Item.Number);
+
+    /// <summary>Call before an outcome queues anything. A state of an unknown time counts as having sent all.</summary>
     public static void NoteRepair(in EntityWrite write, Outcome outcome)
     {
-        if (!outcome.HasStateClock || write.Context.MachineVersion < EntityRequests.KeptRepeatsVersion)
+        bool isEqualLine = outcome is { IsRewrite: true, ImportedAsOf: not 0 };
+        if (!(outcome.HasStateClock || isEqualLine) || write.Context.MachineVersion < EntityRequests.KeptRepeatsVersion)
         {
             return;
         }
 
-        ulong asOf = outcome.StateClock == 0 ? 0 : outcome.ImportedAsOf;
-        HashSet<ByteString> ofLine = outcome.PutBack is { } back ? [.. back.Awaited.Concat(back.Sent).Select(static work => work.Id)] : [];
+        ulong asOf = outcome.StateClock != 0 || isEqualLine ? outcome.ImportedAsOf : 0;
+        ulong from = asOf == 0 ? 0 : ((asOf + 1) << StreamRequests.ClockCounterBits) - 1;
+        PutBackRow row = PutBacksFeature.Find(write.Tables, write.Entity) ?? new PutBackRow();
+        UndoneReceipts.Append(row.UndoneSends, new ClockRange { From = from, To = write.Tables.Tick(write.Context.Time) });
+        PutBacksFeature.Save(write.Tables, write.Entity, row);
+
+        IEnumerable<AwaitedWork> work = outcome.PutBack is { } back ? back.Awaited.Concat(back.Sent) : [];
+        HashSet<ByteString> ofLine = [.. work.SelectMany(static each => each.Parts.Append(each)).Select(static each => each.Id)];
         OwedItem[] pending = [.. OwedListing.ReadPendingOf(write.Tables, write.Key)];
         foreach (OwedItem item in pending)
         {

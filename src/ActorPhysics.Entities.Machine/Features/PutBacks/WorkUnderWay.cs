@@ -96,10 +96,9 @@ internal static class WorkUnderWay
         }
     }
 
-    /// <summary>Whether it may be the second half of a transfer whose first half the import undoes. What another system has done stays.</summary>
+    /// <summary>Whether it may be the second half of a transfer whose first half the import undoes.</summary>
     private static bool IsForgotten(PutBack back, OwedItem item) =>
-        back.ForgetsSince != 0 && UnsentMessages.IsYounger(item, back.ForgetsSince)
-        && item is { Queue: OwedQueues.Messages, Call.Message.Answer: null or { Entity.Length: > 0 } };
+        back.ForgetsSince != 0 && UnsentMessages.IsYounger(item, back.ForgetsSince) && UnsentMessages.IsAmongEntities(item);
 
     private static bool IsOfQuestion(ByteString entity, OwedItem item) =>
         item.Call.Key != entity || item.Call.Message is { Answer: not null } or { Parts.Count: > 0 };

@@ -35,6 +35,9 @@ internal sealed class Inspector(Site site)
     public Task UntilAllRenewalsAreDueAsync() =>
         HostCluster.UntilAsync(async () => (await ListAsync<SubscriptionState>("subscription")).TrueForAll(each => each.Value.RenewalsLeft == 0));
 
+    public Task UntilAllRentsAreDueAsync() =>
+        HostCluster.UntilAsync(async () => (await ListAsync<LeaseState>("lease")).TrueForAll(each => each.Value.Demanded == each.Value.Rents));
+
     /// <summary>No message of a lease is under way or due afterwards.</summary>
     public Task UntilAllRentsAreDemandedAsync() => HostCluster.UntilAsync(async () =>
         (await ListAsync<LeaseState>("lease")).Sum(each => each.Value.Rents)

@@ -80,7 +80,7 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         await (amidWork ? RepeatAmidWorkAsync(putBack) : putBack.RepeatWorkAsync());
         await site.OutboxAsync("resume", "--timers");
         await _inspector.UntilAllRentsAreDemandedAsync();
-        await putBack.PutBackBothSidesAsync();
+        await putBack.PutBackBothSidesAsync(_inspector.UntilAllRentsAreDueAsync);
         await putBack.TryErasedAsync(_clients.Erased.Select(Clients.NameOf));
     }
 

@@ -38,10 +38,13 @@ internal sealed class PutBack(Site site, Backup backup, Random random, Action<st
         Assert.True(import.ExitCode == 0, import.ToString());
     }
 
-    /// <summary>Puts back the leases and their tenants in either order, as one file or as two within a pause. No rent may be under way.</summary>
-    public async Task PutBackBothSidesAsync()
+    /// <summary>Puts back the leases and their tenants in either order, as one file or as two. No rent may be under way.</summary>
+    /// <param name="repeatRents">Waits for the repeats that follow an import without a pause.</param>
+    public async Task PutBackBothSidesAsync(Func<Task> repeatRents)
     {
-        bool isOneFile = random.OneIn(2);
+        bool isOneFile = random.OneIn(3);
+        bool pauses = !isOneFile && random.OneIn(2);
+        log($"  both sides {(isOneFile ? "as one file" : pauses ? "within a pause" : "one after the other")}");
         List<JsonObject[]> files = [];
         foreach (string type in random.Shuffled(["lease", "tenant"]))
         {
@@ -53,7 +56,7 @@ internal sealed class PutBack(Site site, Backup backup, Random random, Action<st
         {
             files = [[.. files.SelectMany(lines => lines)]];
         }
-        else
+        else if (pauses)
         {
             await site.OutboxAsync("pause", "--timers");
         }
@@ -62,6 +65,7 @@ internal sealed class PutBack(Site site, Backup backup, Random random, Action<st
         {
             CliResult import = await site.ImportAsync(lines.Select(line => line.ToJsonString()));
             Assert.True(import.ExitCode == 0, import.ToString());
+            await (isOneFile || pauses ? Task.CompletedTask : repeatRents());
         }
     }
 

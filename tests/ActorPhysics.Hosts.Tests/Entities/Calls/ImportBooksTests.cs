@@ -83,13 +83,15 @@ public sealed class ImportBooksTests
         Assert.Equal(0, (await ReadAsync(cluster, "a")).Answers);
     }
 
-    [Fact]
-    public async Task An_entity_gets_no_answer_to_a_question_that_its_line_has_not_asked()
+    [Theory]
+    [InlineData(Amount)]
+    [InlineData(0)]
+    public async Task An_entity_gets_no_answer_to_a_question_that_its_line_has_not_asked(long debit)
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
         Dictionary<string, string> lines = await BackUpAndPayAsync(cluster, payment: null);
         await cluster.SucceedsAsync("entities", "pause", "purse", "a");
-        await cluster.EntitiesOf(1).Get("purse", "a").AskAsync(new Pay("outsider", Way.Question));
+        await cluster.EntitiesOf(1).Get("purse", "a").AskAsync(new Pay("outsider", Way.Question, debit));
 
         await ImportAsync(cluster, lines["a"], lines["b"]);
         await cluster.SucceedsAsync("entities", "resume", "purse", "a");
@@ -239,7 +241,7 @@ public sealed class ImportBooksTests
 
     internal sealed record Open(Pay? Payment);
 
-    internal sealed record Pay(string To, Way Way);
+    internal sealed record Pay(string To, Way Way, long Debit = Amount);
 
     internal sealed record Due(Pay Payment);
 
@@ -276,7 +278,7 @@ public sealed class ImportBooksTests
 
         public void Handle(Pay pay)
         {
-            State.Cents -= Amount;
+            State.Cents -= pay.Debit;
             if (pay.Way == Way.Message)
             {
                 Send<Purse>(pay.To, new Book(Amount));
