@@ -14,7 +14,7 @@ internal static class ImportHold
     /// <summary>Whether a message has to wait for its sender's sake.</summary>
     public static bool Delays(ShardView view, Attempt message) =>
         message.Item.Queue == OwedQueues.Messages && !message.Owner.SequenceEqual(message.Item.Call.Key.Span)
-        && Covers(view.Tables, view.Paused, message.Owner);
+        && ImportMarks.HoldMessages(view.Paused) && WasImported(view.Tables, message.Owner);
 
     /// <summary>What another entity's message gets in place of being handled; null if it may be handled now.</summary>
     public static CallReply? FindReply(EntityTables tables, PausedQueues paused, EntityCall call)
@@ -29,7 +29,9 @@ internal static class ImportHold
             return new CallReply { Kind = ReplyKind.Unsent };
         }
 
-        return Covers(tables, paused, call.Key.Span) ? new CallReply { Kind = ReplyKind.NoRoom, Time = tables.Horizon } : null;
+        // An attempt that was slow to arrive may lack the mark of its sender's put-back, which the next one has.
+        bool waits = (queued.IsFromHold || ImportMarks.HoldMessages(paused)) && WasImported(tables, call.Key.Span);
+        return waits ? new CallReply { Kind = ReplyKind.NoRoom, Time = tables.Horizon } : null;
     }
 
     /// <summary>A client waits for a transaction, so the entities of the imports of earlier days are spared.</summary>
@@ -37,6 +39,6 @@ internal static class ImportHold
         ImportMarks.HoldMessages(paused) && PutBacksFeature.ImportedAt(tables, entity) is > 0 and var importedAt
         && now.MillisecondsSince(new LogTime(importedAt)) < Receipts.KeyLifetimeMs;
 
-    private static bool Covers(EntityTables tables, PausedQueues paused, ReadOnlySpan<byte> entity) =>
-        ImportMarks.HoldMessages(paused) && PutBacksFeature.Find(tables, entity) is { Count: > 0 } or { ImportedAt: > 0 };
+    private static bool WasImported(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        PutBacksFeature.Find(tables, entity) is { Count: > 0 } or { ImportedAt: > 0 };
 }

@@ -87,6 +87,9 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     /// <inheritdoc cref="HeadStart"/>
     public ulong HeadStartMs { get; } = HeadStart.Of(view.Tables, row.Head, view.Time);
 
+    /// <summary>Whether it began during an <see cref="ImportHold"/>.</summary>
+    public bool IsFromHold => ImportMarks.HoldMessages(view.Paused);
+
     /// <summary>Whether no other leader, and no cluster before a restore, can have attempted the item.</summary>
     public bool IsOwn => _isOwnLane && !Item.IsInherited && HeadStartMs == 0 && Item.FirstRun is null;
 

@@ -183,7 +183,12 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             Origin = attempt.ToOrigin(),
             Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
                 ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure, OutlastsErasure = item.OutlastsErasure }
-                : new Queued { Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since, UnsentSince = item.UnsentSince },
+                : new Queued
+                {
+                    Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since,
+                    UnsentSince = item.UnsentSince,
+                    IsFromHold = attempt.IsFromHold,
+                },
         };
         call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;
         return call;
@@ -241,10 +246,11 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         {
             return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is { UnsentSince: not 0 })
+        catch (RequestRefusedException refusal)
+            when (refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is { UnsentSince: not 0 } or { IsFromHold: true })
         {
             // The receiver's shard has noted no import.
-            return await SendAsync(new EntityCall(call) { Queued = new Queued(call.Queued) { UnsentSince = 0 } }, timeout).ConfigureAwait(false);
+            return await SendAsync(new EntityCall(call) { Queued = new Queued { Since = call.Queued.Since } }, timeout).ConfigureAwait(false);
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Origin.FirstRun is not null)
         {

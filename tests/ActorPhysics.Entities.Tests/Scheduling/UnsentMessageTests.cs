@@ -159,9 +159,30 @@ public sealed class UnsentMessageTests
         Assert.Equal(ReplyKind.Unsent, ReplyTo(Assert.Single(_shard.Plan()), PausedQueues.None)?.Kind);
     }
 
+    [Fact]
+    public void An_attempt_from_before_the_put_back_is_not_handled_if_it_arrives_after_the_hold()
+    {
+        _shard.Wait(2000);
+        _shard.Paused = ImportMarks.AllWithHold;
+        Import(Wallet);
+        _shard.Commit(Payer, Sending(Message(Wallet, "Credit")));
+        Attempt slow = Assert.Single(_shard.Plan());
+        Import(Payer);
+        _shard.Paused = PausedQueues.None;
+
+        _shard.End(slow, EntityDeliverer.ResultOf(slow, Assert.IsType<CallReply>(ReplyTo(slow, PausedQueues.None))));
+        Assert.Empty(_shard.Plan());
+        _shard.Wait(10_000);
+
+        Assert.Equal(ReplyKind.Unsent, ReplyTo(Assert.Single(_shard.Plan()), PausedQueues.None)?.Kind);
+    }
+
     private void Import(string entity, PutBack? line = null) =>
         _shard.Commit(entity, new Outcome { PutBack = line ?? new PutBack(), StateClock = 1, ImportedAsOf = Backup });
 
-    private CallReply? ReplyTo(Attempt attempt, PausedQueues paused) => ImportHold.FindReply(
-        _shard.Machine.Tables, paused, new EntityCall(attempt.Item.Call) { Queued = new Queued { UnsentSince = attempt.Item.UnsentSince } });
+    private CallReply? ReplyTo(Attempt attempt, PausedQueues paused)
+    {
+        var queued = new Queued { UnsentSince = attempt.Item.UnsentSince, IsFromHold = attempt.IsFromHold };
+        return ImportHold.FindReply(_shard.Machine.Tables, paused, new EntityCall(attempt.Item.Call) { Queued = queued });
+    }
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Entities;
 using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Testing;
@@ -135,6 +136,23 @@ public sealed class ImportPauseTests
         Assert.DoesNotContain(Pauses, (await ImportAsync(cluster, [ticker])).Errors);
     }
 
+    [Fact]
+    public async Task The_wait_for_earlier_messages_goes_by_the_clocks_of_the_shards()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
+        await cluster.EntitiesOf(1).Get("clerk", "ticker").AskAsync(new Employ());
+        await cluster.SucceedsAsync("entities", "pause", "clerk", "ticker");
+        await cluster.EntitiesOf(1).Get("clerk", "ticker").AskAsync(new Tick());
+        var options = new ClientOptions { Nodes = [cluster.AddressOf(1)], RequestTimeout = CommandLine.Patience, Clock = new ClockBehind() };
+        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options);
+        var shards = new ShardPauses(new EntityCaller(client));
+
+        Assert.False(await shards.TryAwaitMessagesAsync(CancellationToken.None));
+
+        await cluster.SucceedsAsync("entities", "resume", "clerk", "ticker");
+        await HostCluster.UntilAsync(() => shards.TryAwaitMessagesAsync(CancellationToken.None));
+    }
+
     private static async Task SplitAsync(HostCluster cluster)
     {
         var control = new ControlClient(await cluster.ConnectAsync());
@@ -187,5 +205,10 @@ public sealed class ImportPauseTests
 
         async Task<string> ExportAsync(string id) =>
             (await cluster.SucceedsAsync("entities", "export", "clerk", "--prefix", id, "--backup", backup)).TrimEnd();
+    }
+
+    private sealed class ClockBehind : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() - TimeSpan.FromHours(1);
     }
 }

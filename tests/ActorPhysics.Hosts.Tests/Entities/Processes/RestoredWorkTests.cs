@@ -85,7 +85,7 @@ public sealed class RestoredWorkTests : IDisposable
         CliResult import = await cluster.RunAsync("entities", "import", PathOf("lines"), "--with-erased", "--force");
         await cluster.SucceedsAsync("outbox", isHeld ? "resume" : "requeue", "--all");
 
-        Assert.Contains("check payer/b", import.Errors);
+        Assert.DoesNotContain("check payer/b", import.Errors);
         await HostCluster.UntilAsync(async () => await cluster.EntitiesOf(1).States<JobState>().GetAsync("run") is { Status: JobStatus.Done });
         await UntilPaidAsync(cluster, 2, 2, 1, 1, 0);
         Assert.Equal(5, _charges.Distinct().Count());
