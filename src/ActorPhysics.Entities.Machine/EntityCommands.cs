@@ -123,7 +123,18 @@ internal static class EntityCommands
 
         // A later leader of the sender has only this receipt.
         refusal.Failure = isErased && context.MachineVersion >= EntityRequests.KeptLettersVersion ? KeptLetters.RefusedByErased : 0;
+        bool takesClock = context.MachineVersion >= EntityRequests.KeptRepeatsVersion;
+        if (takesClock)
+        {
+            tables.NoteEpoch(context);
+        }
+
         Receipts.Record(tables, key.Span, row, message, refusal, context);
+        if (takesClock)
+        {
+            tables.Save();
+        }
+
         return Verdict.Done;
     }
 

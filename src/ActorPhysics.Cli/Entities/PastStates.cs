@@ -74,7 +74,7 @@ internal sealed class PastStates
         + "If it had asked an entity that you put back too, that one may lack the request"));
 
     public static void WarnOfUnsettled(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(
-        $"check {key.ToStringUtf8()}: a transaction, split or merge was changing it, and the export has what it was before"));
+        $"check {key.ToStringUtf8()}: a split or merge was moving it, and the export has what it was before"));
 
     /// <summary>Null if the command is to read the cluster.</summary>
     public BackupInput? Open(ParseResult parsed, CancellationToken cancellation) => (parsed.GetValue(Backup), parsed.GetValue(Time)) switch

@@ -24,6 +24,9 @@ internal sealed class BackupShards(
     /// <summary>Gets each shard before the other callbacks get its parts.</summary>
     public Action<ReplicatedState>? OnLoaded { get; init; }
 
+    /// <summary>Gets each shard after them, and may change it.</summary>
+    public Action<ReplicatedState>? OnRead { get; init; }
+
     /// <param name="onlyKey">If it is given, the shards that cannot have this entity are left out.</param>
     /// <exception cref="ArgumentException">The backup holds no entities.</exception>
     public void Read(BackupSections backup, ByteString? onlyKey = null)
@@ -100,6 +103,8 @@ internal sealed class BackupShards(
         {
             onUndecided(EntityRequest.Parser.ParseFrom(command.Span));
         }
+
+        OnRead?.Invoke(shard);
     }
 
     private void ReadMovingKeys(ReplicatedState shard)

@@ -1,5 +1,8 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -18,80 +21,150 @@ internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool Awaits
 }
 
 /// <summary>Reads stored entities from a backup, without the application's code.</summary>
-internal static class BackupStates
+internal sealed class BackupStates
 {
+    private readonly byte[] _first;
+    private readonly byte[] _end;
+    private readonly Action<BackupEntity> _onEntity;
+    private readonly HashSet<ByteString> _seen = [];
+    private readonly List<BackupEntity> _moving = [];
+    private readonly BackupTransactions _transactions = new();
+
+    // Those that a prepared transaction has written, as they are without it and with it. Only the last shard tells which counts.
+    private readonly List<(TransactionId Writer, BackupEntity Entity, bool IsAfter)> _undecided = [];
+    private readonly Dictionary<ByteString, TransactionId> _writersInShard = [];
+    private ExportedHeadStarts _headStarts;
+
+    private BackupStates(ByteString prefix, bool isWholeKey, Action<BackupEntity> onEntity)
+    {
+        _first = EntityKeys.Row(prefix.Span);
+        _end = isWholeKey ? [.. _first, 0] : EntityKeys.After(_first);
+        _onEntity = onEntity;
+    }
+
     /// <summary>Passes on each entity whose key begins with the prefix, once.</summary>
     /// <param name="isWholeKey">Whether only the entity of exactly that key is wanted.</param>
-    /// <returns>The keys of those that a transaction, split or merge was changing, so that a restore might give them another state.</returns>
+    /// <returns>The keys of those that a split or merge was moving, so that a restore might give them another state.</returns>
     /// <exception cref="ArgumentException">The backup holds no entities.</exception>
     public static IReadOnlyCollection<ByteString> Read(
         BackupSections backup, ByteString prefix, Action<BackupEntity> onEntity, bool isWholeKey = false)
     {
-        HashSet<ByteString> seen = [];
-        HashSet<ByteString> unsettled = [];
-        List<BackupEntity> moving = [];
-        void Pass(BackupEntity entity)
+        var states = new BackupStates(prefix, isWholeKey, onEntity);
+        states.ReadShards(backup, onlyKey: isWholeKey ? prefix : null);
+        if (isWholeKey && states._undecided.Count > 0)
         {
-            if (seen.Add(entity.Row.Key))
-            {
-                onEntity(entity);
-            }
+            // The other parts of its transaction may be in any shard.
+            states = new BackupStates(prefix, isWholeKey, onEntity);
+            states.ReadShards(backup, onlyKey: null);
         }
 
-        void NoteUndecided(EntityRequest request)
-        {
-            if (request.Key.Span.StartsWith(prefix.Span) && request.Commit?.Outcomes.Count > 0)
-            {
-                unsettled.Add(request.Key);
-            }
-        }
+        return states.PassTheRest();
+    }
 
-        byte[] first = EntityKeys.Row(prefix.Span);
-        byte[] end = isWholeKey ? [.. first, 0] : EntityKeys.After(first);
-        ExportedHeadStarts headStarts = default;
-        var shards = new BackupShards(
-            NoteUndecided,
-            (shard, _) => ReadRows(shard, first, end, headStarts, Pass),
-            (keys, _) => ReadRows(keys, first, end, headStarts, moving.Add))
+    private void ReadShards(BackupSections backup, ByteString? onlyKey)
+    {
+        var shards = new BackupShards(static _ => { }, (shard, _) => ReadRows(shard, PassUnlessWritten), (keys, _) => ReadRows(keys, _moving.Add))
         {
-            OnLoaded = shard => headStarts = new ExportedHeadStarts(shard.MachineVersion, shard.Time),
+            OnLoaded = NoteShard,
+            OnRead = ReadWritten,
         };
-        shards.Read(backup, onlyKey: isWholeKey ? prefix : null);
-        foreach (BackupEntity entity in moving.Where(each => !seen.Contains(each.Row.Key)))
+        shards.Read(backup, onlyKey);
+    }
+
+    private void NoteShard(ReplicatedState shard)
+    {
+        _headStarts = new ExportedHeadStarts(shard.MachineVersion, shard.Time);
+        _transactions.Add(shard);
+        _writersInShard.Clear();
+        foreach (PreparedPart part in shard.Transactions?.Prepared ?? [])
         {
-            unsettled.Add(entity.Row.Key);
+            foreach (SpaceKey key in part.Written.Where(key => IsWanted(EntityKeys.Row(key.Bytes))))
+            {
+                _writersInShard[ByteString.CopyFrom(key.Bytes)] = part.Id.Transaction;
+            }
+        }
+    }
+
+    private bool IsWanted(ReadOnlySpan<byte> row) => row.SequenceCompareTo(_first) >= 0 && row.SequenceCompareTo(_end) < 0;
+
+    private void PassUnlessWritten(BackupEntity entity)
+    {
+        if (_writersInShard.TryGetValue(entity.Row.Key, out TransactionId writer))
+        {
+            _undecided.Add((writer, entity, IsAfter: false));
+        }
+        else
+        {
+            Pass(entity);
+        }
+    }
+
+    private void ReadWritten(ReplicatedState shard)
+    {
+        if (_writersInShard.Count == 0)
+        {
+            return;
+        }
+
+        BackupTransactions.CommitAll(shard);
+        EntityTables tables = ((EntityMachine)shard.Machine).Tables;
+        var letters = new ExportedLetters(tables);
+        foreach ((ByteString key, TransactionId writer) in _writersInShard)
+        {
+            if (tables.RowOf(key.Span) is { Version: not 0 } row)
+            {
+                _undecided.Add((writer, ReadEntity(tables, EntityQueries.WithoutCallers(row, key.Span), letters), IsAfter: true));
+            }
+        }
+    }
+
+    private List<ByteString> PassTheRest()
+    {
+        foreach ((_, BackupEntity entity, _) in _undecided.Where(each => each.IsAfter == _transactions.HasCommitted(each.Writer)))
+        {
             Pass(entity);
         }
 
-        return unsettled;
+        _seen.UnionWith(_undecided.Select(each => each.Entity.Row.Key));
+        List<BackupEntity> moving = _moving.FindAll(each => !_seen.Contains(each.Row.Key));
+        moving.ForEach(Pass);
+        return moving.ConvertAll(each => each.Row.Key);
     }
 
-    private static BackupEntity ReadEntity(EntityTables tables, EntityRow row, ExportedHeadStarts headStarts, bool hasOwnLetter)
+    private void Pass(BackupEntity entity)
     {
-        var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key, headStarts), ArrivingTimers.Read(tables, row.Key) } };
+        if (_seen.Add(entity.Row.Key))
+        {
+            _onEntity(entity);
+        }
+    }
+
+    private BackupEntity ReadEntity(EntityTables tables, EntityRow row, ExportedLetters letters)
+    {
+        var contents = new PutBack { Timers = { ExportedTimers.Read(tables, row.Key, _headStarts), ArrivingTimers.Read(tables, row.Key) } };
         foreach (CollectionRow stored in row.Collections)
         {
             IEnumerable<Item> items = ItemRows.ReadAll(tables, row.Key, stored);
             contents.Collections.Add(new CollectionEdits { Name = stored.Name, IsList = stored.IsList, Items = { items } });
         }
 
-        bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, headStarts, contents);
+        bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, _headStarts, contents);
         ulong nowMs = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        return new BackupEntity(row, contents, awaitsAnswer || hasOwnLetter, UndoneReceipts.ClockOfState(tables, row.Key.Span))
+        EntityCall[] lost = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, row.Key, _headStarts, contents, nowMs);
+        return new BackupEntity(row, contents, awaitsAnswer || letters.HasOwn(row.Key), UndoneReceipts.ClockOfState(tables, row.Key.Span))
         {
-            LostMessages = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, row.Key, headStarts, contents, nowMs),
+            LostMessages = [.. lost, .. letters.ReadAll(row.Key, _headStarts, contents)],
         };
     }
 
-    private static void ReadRows(EntityMachine machine, byte[] first, byte[] end, ExportedHeadStarts headStarts, Action<BackupEntity> onEntity)
+    private void ReadRows(EntityMachine machine, Action<BackupEntity> onEntity)
     {
-        HashSet<ByteString> withLetters = ExportedRequests.ReadOwnersOfLetters(machine.Tables);
-        for (StoreCursor cursor = machine.Tables.Store.Scan(first, end); cursor.MoveNext();)
+        var letters = new ExportedLetters(machine.Tables);
+        for (StoreCursor cursor = machine.Tables.Store.Scan(_first, _end); cursor.MoveNext();)
         {
             if (machine.Tables.Rows.ReadAt(cursor) is { Version: not 0 } row)
             {
-                EntityRow keyed = EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key));
-                onEntity(ReadEntity(machine.Tables, keyed, headStarts, withLetters.Contains(keyed.Key)));
+                onEntity(ReadEntity(machine.Tables, EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key)), letters));
             }
         }
     }

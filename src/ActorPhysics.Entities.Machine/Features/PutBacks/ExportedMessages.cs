@@ -43,7 +43,11 @@ internal static class ExportedMessages
         {
             // A copy under another id has sent nothing.
             OwedItem item = ExportedRequests.ItemOf(write, work);
-            if (item.Id == work.Id)
+            if (item.Id == work.Id && work.HasDeadReason)
+            {
+                ExportedLetters.PutBack(write, item, work.DeadReason);
+            }
+            else if (item.Id == work.Id)
             {
                 item.IsAnswered = work.Send.WantsAnswer;
 

@@ -118,23 +118,6 @@ internal static class ExportedRequests
     public static ByteString ComingAnswerOf(EntityTables tables, ByteString entity, OwedItem item) =>
         IsAwaited(tables, entity, item) && !AwaitedAnswers.IsCancelled(item) ? AnswerIdOf(item) : ByteString.Empty;
 
-    /// <summary>The entities of a shard that have an answer or their own message among the dead letters, which no line holds.</summary>
-    public static HashSet<ByteString> ReadOwnersOfLetters(EntityTables tables)
-    {
-        HashSet<ByteString> owners = [];
-        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
-        {
-            DeadRow dead = DeadRow.Parser.ParseFrom(row.Value);
-            if (dead.Item is { Queue: OwedQueues.Messages, Call.Message: { StepTag: not 0 } or { Name: not ['$', ..] } }
-                && EntityKeys.EntityOf(row.Key).SequenceEqual(dead.Item.Call.Key.Span) && !DeadLetterErasures.IsOfErased(tables, row.Key, dead))
-            {
-                owners.Add(dead.Item.Call.Key);
-            }
-        }
-
-        return owners;
-    }
-
     public static OwedItem ItemOf(in EntityWrite write, AwaitedWork work)
     {
         bool isToItself = work.Send.HasEntity && EffectIds.OwnerOf(work.Send.Entity.Span) == work.Owner;
@@ -148,6 +131,7 @@ internal static class ExportedRequests
         if (!isToItself && item.Id == work.Id)
         {
             item.Since = work.Since;
+            item.ClosedReceipts = work.ClosedReceipts;
             item.SentAt = Math.Min(work.FirstRun?.From ?? work.Since, work.Since);
         }
 
@@ -220,6 +204,7 @@ internal static class ExportedRequests
             FirstRun = item.FirstRun,
             Owner = EffectIds.OwnerOf(entity.Span),
             IsCancelled = item.Ending == Ending.Cancelled,
+            ClosedReceipts = UnsentMessages.IsToOther(entity.Span, item) ? item.ClosedReceipts : 0,
         };
     }
 }

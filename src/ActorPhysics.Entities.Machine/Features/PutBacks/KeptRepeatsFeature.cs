@@ -42,6 +42,9 @@ internal sealed class KeptRepeatsFeature : Feature
             return;
         }
 
+        // Its first time may have been given up.
+        DeadLetters.Remove(tables, OwedKeys.Dead(item.Id.Span, sender));
+
         // The sender has had its answer.
         var again = new OwedItem
         {

@@ -8,7 +8,7 @@ namespace ActorPhysics.Entities.Machine;
 internal static class RequeueDoubts
 {
     private const string OfUndoneTime =
-        "Its entity was put back to a time before it. If it is one half of a transfer, the other half may be undone, so drop it.";
+        "Its entity was put back to a time before it. If it stays, and is one half of a transfer whose other half is undone, drop it.";
 
     /// <summary>Call when a dead letter is added or removed. The repeated work goes on if one of its own letters is requeued.</summary>
     public static void CountLetter(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item, int change)

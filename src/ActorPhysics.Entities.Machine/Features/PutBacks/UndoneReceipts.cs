@@ -16,10 +16,11 @@ internal static class UndoneReceipts
 
     private const int MaxExamined = 4096;
 
-    /// <summary>Call before a receipt is stored. A refusal gets no clock, since it may have closed its message for good.</summary>
+    /// <summary>Call before a receipt is stored. A refusal gets a clock from version 24 on.</summary>
     public static void NoteHandling(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt)
     {
-        if (context.MachineVersion < EntityRequests.KeptLettersVersion || receipt.Reply.Kind != ReplyKind.Done || !IsPlainMessage(origin))
+        int version = receipt.Reply.Kind == ReplyKind.Done ? EntityRequests.KeptLettersVersion : EntityRequests.KeptRepeatsVersion;
+        if (context.MachineVersion < version || !IsPlainMessage(origin))
         {
             return;
         }
@@ -91,6 +92,31 @@ internal static class UndoneReceipts
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt) =>
         receipt.HandledAt.Count > 0 && IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
         && receipt.HandledAt.All(clock => Lacks(row.UndoneReceipts, clock));
+
+    /// <summary>
+    /// A message that was given up has a new receipt for each requeue. After a put-back its repeat may be handled under an earlier one, so either
+    /// must stop the other. Returns the reply of such another handling that the state has had; null if there is none.
+    /// </summary>
+    public static CallReply? FindOtherHandling(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin)
+    {
+        if (!IsPlainMessage(origin) || PutBacksFeature.Find(tables, entity) is not { UndoneSends.Count: > 0 } repairs)
+        {
+            return null;
+        }
+
+        ReadOnlySpan<byte> name = origin.Receipt.Span;
+        byte[] first = EntityKeys.Owned(EntityTable.Receipts, entity, name.IndexOf((byte)'#') is >= 0 and var mark ? name[..mark] : name);
+        for (StoreCursor row = tables.Store.Scan(first, [.. first, (byte)'#' + 1]); row.MoveNext();)
+        {
+            if (Receipt.Parser.ParseFrom(row.Value) is { Reply.Kind: ReplyKind.Done, HandledAt: [.., var clock] } other
+                && !Lacks(repairs.UndoneReceipts, clock))
+            {
+                return other.Reply;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Follows the state's history back. A repair after the backup of a later one is not part of it.</summary>
     public static bool Lacks(IList<ClockRange> repairs, ulong clock)

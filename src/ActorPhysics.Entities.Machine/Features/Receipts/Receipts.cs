@@ -42,6 +42,11 @@ internal static class Receipts
             return receipt.Reply;
         }
 
+        if (tables.Catalog.HasPutBacks && UndoneReceipts.FindOtherHandling(tables, entity, origin) is { } reply)
+        {
+            return reply;
+        }
+
         ulong expiry = origin.SentAt + (origin.Caller == 0 ? KeyLifetimeMs : CallLifetimeMs);
         bool mayBeForgotten = origin.SentAt != 0 && expiry < tables.HorizonFor(origin.SentAt);
         return mayBeForgotten || origin.Sequence <= caller?.CompletedThrough

@@ -50,9 +50,10 @@ public sealed class RestoredWorkTests : IDisposable
     }
 
     [Theory]
-    [InlineData(Host.Standalone, false)]
-    [InlineData(Host.Akka, true)]
-    public async Task Entities_that_a_restore_has_erased_get_all_that_was_owed_to_them(Host host, bool isHeld)
+    [InlineData(Host.Standalone, false, true)]
+    [InlineData(Host.Standalone, false, false)]
+    [InlineData(Host.Akka, true, true)]
+    public async Task Entities_that_a_restore_has_erased_get_all_that_was_owed_to_them(Host host, bool isHeld, bool keepsAwaited)
     {
         // The backup has a call of a, a message of b to itself, and a job that has yet to come to c, d and e.
         await using (HostCluster former = await StartAsync<StalledLevy>(host))
@@ -81,7 +82,10 @@ public sealed class RestoredWorkTests : IDisposable
             await HostCluster.UntilAsync(() => Task.FromResult(!_charges.IsEmpty));
         }
 
-        await File.WriteAllTextAsync(PathOf("lines"), (await cluster.RunAsync("entities", "export", "payer", "--backup", Backup)).Output);
+        string export = (await cluster.RunAsync("entities", "export", "payer", "--backup", Backup)).Output;
+        JsonObject[] lines = [.. export.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!.AsObject())];
+        Assert.True(keepsAwaited || lines.Single(line => (string?)line["id"] == "b").Remove("awaited"));
+        await File.WriteAllLinesAsync(PathOf("lines"), lines.Select(line => line.ToJsonString()));
         CliResult import = await cluster.RunAsync("entities", "import", PathOf("lines"), "--with-erased", "--force");
         await cluster.SucceedsAsync("outbox", isHeld ? "resume" : "requeue", "--all");
 
