@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
@@ -14,11 +15,16 @@ namespace ActorPhysics.Cli.Entities;
 /// <param name="ignoresVersions">Whether an entity is changed whatever its version.</param>
 internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, bool ignoresVersions)
 {
+    private readonly ConcurrentDictionary<ByteString, bool> _withNewerChildren = [];
+
     public EntityCaller Caller { get; } = new(client);
 
     public ImportPace Pace { get; } = new(TimeProvider.System);
 
     public bool IsDryRun => options.IsDryRun;
+
+    /// <summary>The processes that have started children since the backups of their lines.</summary>
+    public ICollection<ByteString> WithNewerChildren => _withNewerChildren.Keys;
 
     /// <summary>Returns false if the entity was as wanted already.</summary>
     /// <param name="line">With an empty state, it deletes the entity.</param>
@@ -120,6 +126,11 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             repair.PutBack = PagedPutBack.HeadOf(line.Contents);
             repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
             var comparison = new ContentsComparison(Caller, line.Key, cancellation);
+            if (await ExplainAsync(comparison.HasNewerChildrenAsync(line.Contents)))
+            {
+                _withNewerChildren[line.Key] = true;
+            }
+
             repair.SameAtVersion = line.MustBePutBack ? 0 : await ExplainAsync(comparison.FindSameVersionAsync(line.Contents));
             await new PagedPutBack(Caller, line.Key, line.Contents).RequireSameKeysAsync(cancellation);
         }

@@ -79,6 +79,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     /// <exception cref="RequestException">The timers could not be resumed.</exception>
     public async Task<bool> FinishAsync(long linesRead, bool isPartial, CancellationToken cancellation)
     {
+        WarnOfNewerChildren();
         if (!_imported.IsEmpty)
         {
             // What a sender repeats within this pause has reached nobody yet.
@@ -115,6 +116,17 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             Console.Error.WriteLine(
                 "The timers of all entities stay paused, since only a part may be put back. Run the import again, or give it up with "
                 + "'actorphysics outbox resume --timers'.");
+        }
+    }
+
+    private void WarnOfNewerChildren()
+    {
+        if (repairer.WithNewerChildren is { Count: > 0 } parents)
+        {
+            Console.Error.WriteLine(TerminalText.Escape(
+                $"{parents.Count} processes, such as {parents.First().ToStringUtf8()}, have started children since the backup. Those are not put "
+                + "back and do not run again, so an entity that you put back loses what they have done to it. Leave such entities out of the "
+                + "import, or correct their lines."));
         }
     }
 

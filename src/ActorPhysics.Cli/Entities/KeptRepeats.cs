@@ -1,7 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Queries;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;

@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;

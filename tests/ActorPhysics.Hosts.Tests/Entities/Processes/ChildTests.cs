@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Testing;
@@ -32,8 +33,10 @@ public sealed class ChildTests
         await cluster.SucceedsAsync("outbox", "resume", "--all");
         Assert.Equal("012345", await ClipsAsync(cluster));
 
-        Assert.Contains("1 changed", await cluster.SucceedsAsync("entities", "import", lines, "--force"), StringComparison.Ordinal);
+        CliResult import = await cluster.RunAsync("entities", "import", lines, "--force");
 
+        Assert.Equal((0, true), (import.ExitCode, import.Output.Contains("1 changed", StringComparison.Ordinal)));
+        Assert.Equal(hasChildren, import.Errors.Contains("such as film/a, have started children", StringComparison.Ordinal));
         Assert.Equal("012345", await ClipsAsync(cluster));
         Assert.Equal((6, 6), (_calls.Distinct().Count(), _calls.DistinctBy(each => each.Key, StringComparer.Ordinal).Count()));
     }
