@@ -220,8 +220,10 @@ internal static class EntityCommands
     /// <summary>Ends the call, message or timer that the handler was given, so that it takes effect once.</summary>
     private static void Conclude(in EntityWrite write, Outcome outcome, Origin origin, CallReply reply)
     {
-        bool keepsReceipt = outcome.KeepsReceipt || SharedReceipts.IsNoted(write.Tables, write.Entity, origin);
-        Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context, keepsReceipt);
+        ReceiptKind kind = outcome.KeepsReceipt ? ReceiptKind.OfStart
+            : SharedReceipts.IsNoted(write.Tables, write.Entity, origin) ? ReceiptKind.Kept
+            : ReceiptKind.Expiring;
+        Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context, kind);
         if (origin.TimerToken != 0 && (!write.Context.IsDecided || TimerRows.FindAwaited(write.Tables, write.Entity, origin) is not null))
         {
             TimerRows.Complete(write.Tables, write.Context, write.Entity, origin.Timer, outcome.NextDue, outcome);

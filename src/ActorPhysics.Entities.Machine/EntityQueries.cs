@@ -28,6 +28,7 @@ internal static class EntityQueries
         Operation.Report => TypeReports.Read(tables, request.Report),
         Operation.Unsettled => UnfinishedErasures.ReadPage(tables, request.Unsettled),
         Operation.RepeatsFrom => KeptRepeatsFeature.ReadPairs(tables, request.RepeatsFrom),
+        Operation.TargetsFrom => StepTargets.ReadPage(tables, request.Key.Span, request.TargetsFrom.Span),
         Operation.CountAt => Count(tables, request.CountAt),
         Operation.History => EventRows.ReadHistory(tables, request.Key.Span, request.History),
         Operation.DetailsBefore => EntityInspection.Read(tables, request.Key, request.DetailsBefore),

@@ -202,6 +202,12 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     {
         EntityType type = types.Find(call.Key.Span) ?? throw UnknownType();
         string id = Names.RequireId(type.IdOf(call.Key));
+        if (Repair.UndoesStart)
+        {
+            LoadedState unstarted = type.Load(id, ByteString.Empty);
+            return type.Save(id, unstarted, unstarted.Value, evenIfUnchanged: true)!;
+        }
+
         var state = new GivenState(type.StateCodec, Repair.HasForm ? Repair.Form : null);
         ByteString given = state.WithTrailer(call.Message.Json, before);
         if (Repair is { Converts: true, HasForm: true })

@@ -11,15 +11,10 @@ namespace ActorPhysics.Cli.Entities;
 /// <summary>Compares an entity's maps, lists, timers and waits with those of a line, so that an undamaged entity is left alone.</summary>
 internal sealed class ContentsComparison(EntityCaller caller, ByteString key, CancellationToken cancellation)
 {
-    private Task<EntityRow> Row => field ??= ReadAsync(new EntityRequest { Load = true }, EntityRow.Parser);
-
-    /// <inheritdoc cref="ImportedWork.HasNewerChildren"/>
-    public async Task<bool> HasNewerChildrenAsync(PutBack wanted) => ImportedWork.HasNewerChildren(wanted, await Row);
-
     /// <summary>The version at which the entity has these contents; 0 if it has others.</summary>
     public async Task<ulong> FindSameVersionAsync(PutBack wanted)
     {
-        EntityRow row = await Row;
+        EntityRow row = await ReadAsync(new EntityRequest { Load = true }, EntityRow.Parser);
         bool isSame = row.Version != 0
             && (!wanted.ReplacesCollections || await HasCollectionsAsync(row, [.. wanted.Collections.Where(each => each.Items.Count > 0)]))
             && (!wanted.ReplacesTimers || await HasTimersAsync(wanted.Timers.ToDictionary(timer => timer.Name, StringComparer.Ordinal)))

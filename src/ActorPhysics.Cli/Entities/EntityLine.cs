@@ -49,6 +49,9 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>Whether a shard refuses the line once the import's pause has ended.</summary>
     public bool NeedsHold { get; init; }
 
+    /// <summary>Whether a process gets the state of one that has never started, whatever its version.</summary>
+    public bool UndoesStart { get; init; }
+
     public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
 
     public static string Write(BackupEntity entity, LogTime asOf) =>

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
@@ -15,16 +14,11 @@ namespace ActorPhysics.Cli.Entities;
 /// <param name="ignoresVersions">Whether an entity is changed whatever its version.</param>
 internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, bool ignoresVersions)
 {
-    private readonly ConcurrentDictionary<ByteString, bool> _withNewerChildren = [];
-
     public EntityCaller Caller { get; } = new(client);
 
     public ImportPace Pace { get; } = new(TimeProvider.System);
 
     public bool IsDryRun => options.IsDryRun;
-
-    /// <summary>The processes that have started children since the backups of their lines.</summary>
-    public ICollection<ByteString> WithNewerChildren => _withNewerChildren.Keys;
 
     /// <summary>Returns false if the entity was as wanted already.</summary>
     /// <param name="line">With an empty state, it deletes the entity.</param>
@@ -126,11 +120,6 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             repair.PutBack = PagedPutBack.HeadOf(line.Contents);
             repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
             var comparison = new ContentsComparison(Caller, line.Key, cancellation);
-            if (await ExplainAsync(comparison.HasNewerChildrenAsync(line.Contents)))
-            {
-                _withNewerChildren[line.Key] = true;
-            }
-
             repair.SameAtVersion = line.MustBePutBack ? 0 : await ExplainAsync(comparison.FindSameVersionAsync(line.Contents));
             await new PagedPutBack(Caller, line.Key, line.Contents).RequireSameKeysAsync(cancellation);
         }
@@ -143,7 +132,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         var repair = new Repair(options) { AsOf = line.Contents is null ? 0 : line.AsOf, AfterErasure = line.AfterErasure };
         repair.StateClock = line.Contents is null ? 0 : line.Clock;
         repair.NeedsHold = line.NeedsHold;
-        if (!ignoresVersions)
+        repair.UndoesStart = line.UndoesStart;
+        if (!ignoresVersions && !line.UndoesStart)
         {
             repair.Version = line.Version;
         }

@@ -17,6 +17,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
 
     private readonly RepeatingLines _repeating = new();
+    private readonly NewerChildren _children = new(repairer.Caller);
 
     // The entities of the lines from a backup that were not refused, each with whether it was changed.
     private readonly ConcurrentDictionary<ByteString, bool> _imported = [];
@@ -37,10 +38,10 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             return line;
         }
 
-        _putsBackSeveral = mayPauseTimers && !isOnlyLine;
+        _putsBackSeveral = mayPauseTimers && (!isOnlyLine || await HasInvolvedChildrenAsync(line, cancellation));
         if (mayPauseTimers && !repairer.IsDryRun && _pause is null)
         {
-            _pause = isOnlyLine ? null : new TimerPause(Caller, line.Key, fileLines);
+            _pause = _putsBackSeveral ? new TimerPause(Caller, line.Key, fileLines) : null;
             await (_pause?.BeginAsync(cancellation) ?? TimerPause.HoldIfPausedAsync(Caller, line.Key, cancellation));
         }
 
@@ -59,6 +60,11 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     /// <summary>Call for each line that was not refused. Thread-safe.</summary>
     public void NoteApplied(EntityLine line, bool isChanged)
     {
+        if (!line.UndoesStart)
+        {
+            _children.Add(line);
+        }
+
         if (line.Contents is not null && !repairer.IsDryRun)
         {
             _imported[line.Key] = isChanged;
@@ -74,12 +80,12 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             + "its lines. The entities may otherwise miss or double each other's work.");
     }
 
-    /// <summary>Call once each line has been applied or refused. Returns false if the pause has not lasted.</summary>
+    /// <summary>Call once each line has been applied or refused. Returns false if a child was refused, or the pause has not lasted.</summary>
     /// <param name="isPartial">Whether some entities were changed, and others refused.</param>
-    /// <exception cref="RequestException">The timers could not be resumed.</exception>
+    /// <exception cref="RequestException">The children could not be put back, or the timers not resumed.</exception>
     public async Task<bool> FinishAsync(long linesRead, bool isPartial, CancellationToken cancellation)
     {
-        WarnOfNewerChildren();
+        bool hasAllChildren = await new ChildPutBack(repairer, NoteApplied).RunAsync(_children, _putsBackSeveral, cancellation);
         if (!_imported.IsEmpty)
         {
             // What a sender repeats within this pause has reached nobody yet.
@@ -105,7 +111,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             _repeating.AdviseOneImport();
         }
 
-        return end != PauseEnd.Broken;
+        return hasAllChildren && end != PauseEnd.Broken;
     }
 
     /// <summary>Call at any end of the import. Thread-safe.</summary>
@@ -119,15 +125,11 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         }
     }
 
-    private void WarnOfNewerChildren()
+    private async Task<bool> HasInvolvedChildrenAsync(EntityLine line, CancellationToken cancellation)
     {
-        if (repairer.WithNewerChildren is { Count: > 0 } parents)
-        {
-            Console.Error.WriteLine(TerminalText.Escape(
-                $"{parents.Count} processes, such as {parents.First().ToStringUtf8()}, have started children since the backup. Those are not put "
-                + "back and do not run again, so an entity that you put back loses what they have done to it. Leave such entities out of the "
-                + "import, or correct their lines."));
-        }
+        var children = new NewerChildren(Caller);
+        children.Add(line);
+        return (await children.FindAsync(cancellation)).Involved.Length > 0;
     }
 
     private async Task WarnOfOutdatedShardsAsync(CancellationToken cancellation)

@@ -17,11 +17,6 @@ internal static class ImportedWork
         line.Awaited.Select(work => ExportedRequests.AnswerIdOf(work, entity)).ToHashSet()
             .IsSubsetOf(present.Pending.Select(static work => work.ComingAnswer));
 
-    /// <summary>Whether the entity is a process that has started children which the line does not know.</summary>
-    public static bool HasNewerChildren(PutBack line, EntityRow present) =>
-        present.Collections.FirstOrDefault(each => each.Name == StepItems.Children)?.Count
-        > (line.Collections.FirstOrDefault(each => each.Name == StepItems.Children)?.Items.Count ?? 0);
-
     /// <param name="machineVersion">A new shard has version 1 for a moment, during which a put-back waits.</param>
     /// <exception cref="RefusedException">The shard would ignore the line's marks.</exception>
     public static void RequireSameKeys(PutBack line, int machineVersion)

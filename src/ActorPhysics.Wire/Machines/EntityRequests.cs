@@ -152,6 +152,7 @@ internal static class EntityRequests
             Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
             Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
             Operation.Load or Operation.Receipt or Operation.TimersFrom => hasKey,
+            Operation.TargetsFrom => hasKey && request.TargetsFrom.Length <= MaxPositionBytes,
             Operation.EraseResult => hasKey && IsInternal(key),
             Operation.PutBackPage => hasKey && IsValid(request.PutBackPage),
             Operation.Resend => hasKey && IsKey(request.Resend.Receiver.Span),

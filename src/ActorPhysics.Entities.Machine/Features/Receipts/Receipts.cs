@@ -62,11 +62,18 @@ internal static class Receipts
         return hasExpiredInTest ? null : receipt;
     }
 
-    /// <param name="isKept">Whether the receipt never expires.</param>
+    /// <param name="row">With the state from before the request.</param>
     public static void Record(
-        EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, CallReply reply, in ApplyContext context, bool isKept = false)
+        EntityTables tables,
+        ReadOnlySpan<byte> entity,
+        EntityRow row,
+        Origin origin,
+        CallReply reply,
+        in ApplyContext context,
+        ReceiptKind kind = ReceiptKind.Expiring)
     {
         LogTime now = context.Time;
+        bool isKept = kind != ReceiptKind.Expiring;
 
         // A failure does not use the key up: the request may work once the bug is fixed.
         if (!origin.Receipt.IsEmpty && reply.Kind != ReplyKind.Failed)
@@ -77,6 +84,13 @@ internal static class Receipts
             if (!isKept)
             {
                 UndoneReceipts.NoteHandling(tables, context, entity, origin, receipt);
+            }
+            else if (kind == ReceiptKind.OfStart && context.MachineVersion >= EntityRequests.KeptRepeatsVersion)
+            {
+                UndoneReceipts.NoteHandling(tables, context, entity, origin, receipt);
+
+                // A child whose start was undone exists when that comes again.
+                receipt.HasCreatedChild = row.State.IsEmpty || Find(tables, entity, origin.Receipt.Span) is { HasCreatedChild: true };
             }
 
             bool isMessage = origin.Receipt[0] == 'm';
@@ -107,7 +121,7 @@ internal static class Receipts
     /// Keeps a queued message of an entity to itself from its handler. Its delivery may have begun, or may wait for longer than other receipts last.
     /// </summary>
     public static void RuleOut(in EntityWrite write, OwedItem own, CallReply reply) =>
-        Record(write.Tables, write.Entity, write.Row, new Origin { Receipt = EffectIds.ReceiptOf(own) }, reply, write.Context, isKept: true);
+        Record(write.Tables, write.Entity, write.Row, new Origin { Receipt = EffectIds.ReceiptOf(own) }, reply, write.Context, ReceiptKind.Kept);
 
     /// <summary>Stores an entity's row without the replies that nobody can ask for any more.</summary>
     public static void SaveRow(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row)
@@ -185,4 +199,13 @@ internal static class Receipts
 
         return null;
     }
+}
+
+internal enum ReceiptKind
+{
+    Expiring,
+    Kept,
+
+    /// <summary>It is kept too, but a put-back of the child can undo it.</summary>
+    OfStart,
 }

@@ -57,6 +57,8 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
         {
             Tables.Store.Put(StepRequestKeys.ByLabel(write.Entity, content, request.Clock), []);
         }
+
+        StepTargets.AddIfStart(write, send, item.Id, request.Clock);
     }
 
     /// <summary>

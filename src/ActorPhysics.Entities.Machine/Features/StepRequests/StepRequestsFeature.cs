@@ -51,6 +51,7 @@ internal sealed class StepRequestsFeature : Feature
 
     public override void BeforeCommit(in EntityWrite write)
     {
+        StepTargets.AddReceivers(write);
         for (int i = 0; i < write.Commit.Outcomes.Count && write.Tables.Catalog.HasPutBacks; i++)
         {
             UnrecordedHistory.NoteDoubt(write, write.Commit.Outcomes[i]);
