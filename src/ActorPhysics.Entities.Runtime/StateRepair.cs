@@ -32,6 +32,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             throw new RefusedException(Names.ImportPauseEnded);
         }
 
+        if (Repair.OnlyResends)
+        {
+            return (Resend(), before);
+        }
+
         // An entity of a type that this build has dropped can still be deleted.
         ByteString after = !call.Message.Json.IsEmpty ? ToStored(before.Bytes)
             : version != 0 || types.Find(call.Key.Span) is not null ? ByteString.Empty
@@ -96,6 +101,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             // No receiver would handle them.
             outcome.PutBack = outcome.PutBack.Clone();
             outcome.PutBack.Sent.Clear();
+            outcome.PutBack.IsOfThisCluster = false;
         }
 
         // A repair that names the present version edits the present state. Any other may take a put-back back.
@@ -121,6 +127,19 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     }
 
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
+
+    private Outcome Resend()
+    {
+        if (marks.Erasure is { } erasure && erasure.Time > Repair.AsOf && !Repair.RestoresErased)
+        {
+            throw new RefusedException($"It was erased at {TextOf(erasure.Time)}. To send its messages all the same, pass --with-erased.");
+        }
+
+        // No receiver of an earlier version would handle them.
+        return ImportedAsOf == 0
+            ? new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }
+            : new Outcome { Reply = new CallReply { Json = Names.RepairChanged }, Resends = Repair.PutBack, ImportedAsOf = ImportedAsOf };
+    }
 
     /// <summary>An import's hold covers the entity all the same. A new version stops the transactions that have read it already.</summary>
     private (Outcome Outcome, StoredState After) LeaveAlone(StoredState before)

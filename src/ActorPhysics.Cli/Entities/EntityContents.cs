@@ -16,10 +16,11 @@ namespace ActorPhysics.Cli.Entities;
 /// </summary>
 internal static class EntityContents
 {
+    public const string Sent = "sent";
+
     private const string Collections = "collections";
     private const string Timers = "timers";
     private const string Awaited = "awaited";
-    private const string Sent = "sent";
 
     // A process's delay a second time, because it belongs to the state, and must keep its cause in a line whose timers were removed.
     private const string Delay = "delay";
@@ -29,32 +30,27 @@ internal static class EntityContents
     public static string[] Members => [Collections, Timers, Awaited, Sent, Delay];
 
     /// <summary>The members, each after a comma.</summary>
-    public static string Write(PutBack contents)
+    public static string Write(PutBack contents) => WriteMembers(json =>
     {
-        var text = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        json.WriteStartObject(Collections);
+        foreach (CollectionEdits collection in contents.Collections)
         {
-            json.WriteStartObject();
-            json.WriteStartObject(Collections);
-            foreach (CollectionEdits collection in contents.Collections)
-            {
-                Write(json, collection);
-            }
-
-            json.WriteEndObject();
-            Write(json, Timers, contents.Timers.Select(Named));
-            if (contents.Timers.FirstOrDefault(timer => timer.Name == StepRunner.DelayTimer) is { } delay)
-            {
-                Write(json, Delay, [Named(delay)]);
-            }
-
-            Write(json, Awaited, contents.Awaited);
-            Write(json, Sent, contents.Sent);
-            json.WriteEndObject();
+            Write(json, collection);
         }
 
-        return "," + TerminalText.Escape(JsonEscapes.Compact(ByteString.CopyFrom(text.WrittenSpan[1..^1])).ToStringUtf8());
-    }
+        json.WriteEndObject();
+        Write(json, Timers, contents.Timers.Select(Named));
+        if (contents.Timers.FirstOrDefault(timer => timer.Name == StepRunner.DelayTimer) is { } delay)
+        {
+            Write(json, Delay, [Named(delay)]);
+        }
+
+        Write(json, Awaited, contents.Awaited);
+        Write(json, Sent, contents.Sent);
+    });
+
+    /// <summary>Only that member, after a comma.</summary>
+    public static string WriteSent(PutBack contents) => WriteMembers(json => Write(json, Sent, contents.Sent));
 
     /// <summary>Null if the line has none of the members.</summary>
     /// <exception cref="FormatException">One is not as an export writes it.</exception>
@@ -71,6 +67,19 @@ internal static class EntityContents
         contents.Awaited.Add(line.TryGetProperty(Awaited, out JsonElement awaited) ? ReadEach(awaited, Awaited, ReadAwaited) : []);
         contents.Sent.Add(line.TryGetProperty(Sent, out JsonElement sent) ? ReadEach(sent, Sent, ReadSent) : []);
         return Array.Exists(Members, member => line.TryGetProperty(member, out _)) ? contents : null;
+    }
+
+    private static string WriteMembers(Action<Utf8JsonWriter> write)
+    {
+        var text = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        {
+            json.WriteStartObject();
+            write(json);
+            json.WriteEndObject();
+        }
+
+        return "," + TerminalText.Escape(JsonEscapes.Compact(ByteString.CopyFrom(text.WrittenSpan[1..^1])).ToStringUtf8());
     }
 
     private static (string Name, IMessage Row) Named(TimerRow timer) => (timer.Name, new TimerRow(timer) { Name = "" });

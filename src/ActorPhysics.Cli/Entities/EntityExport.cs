@@ -51,7 +51,11 @@ internal sealed class EntityExport(ByteString prefix)
         {
             skipping.Count(entity.Contents);
             repeating.Count(entity.Contents);
-            if (PastStates.LineOf(entity, backup) is { } line)
+            if (entity is { Row.Version: 0, Contents.Sent.Count: 0 })
+            {
+                PastStates.WarnOfWhatIsLacking(entity);
+            }
+            else if (PastStates.LineOf(entity, backup) is { } line)
             {
                 Print(line);
             }

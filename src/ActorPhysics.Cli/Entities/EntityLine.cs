@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
@@ -26,7 +25,12 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     private const string LacksWorkMember = "lacksAwaited";
 
     private static readonly string[] Members =
-        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", "clock", LacksWorkMember, .. EntityContents.Members];
+    [
+        "type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", "clock", "cluster", LacksWorkMember,
+        .. EntityContents.Members,
+    ];
+
+    private static readonly string[] MembersOfDeleted = ["type", "id", "deleted", "asOf", "cluster", EntityContents.Sent];
 
     /// <summary>Null if the line has only a state.</summary>
     public PutBack? Contents { get; init; }
@@ -36,6 +40,12 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
 
     /// <summary>The shard's clock at the last message that the state has had; 0 if the line has none.</summary>
     public ulong Clock { get; init; }
+
+    /// <summary>See <see cref="ClusterMarks"/>. 0 if the line has none.</summary>
+    public ulong Cluster { get; init; }
+
+    /// <summary>Whether the entity had been deleted by the time of the backup, so that the line has only its messages.</summary>
+    public bool OnlyResends { get; init; }
 
     /// <summary>If the entity had begun again after an erasure: the clock of that.</summary>
     public ulong AfterErasure { get; init; }
@@ -54,19 +64,27 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
 
     public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
 
-    public static string Write(BackupEntity entity, LogTime asOf) =>
-        $"{Write(entity.Row)[..^1]},\"asOf\":\"{ArchiveTime.Text(asOf)}\",\"clock\":\"{entity.Clock:x16}\""
-        + EntityContents.Write(entity.Contents) + (entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}");
+    public static string Write(BackupEntity entity, BackupManifest backup)
+    {
+        string origin = $",\"asOf\":\"{ArchiveTime.Text(backup.TakenAt)}\"";
+        if (entity.Contents.Sent.Count > 0 && ClusterMarks.Of(backup) is not 0 and var cluster)
+        {
+            origin += $",\"cluster\":\"{cluster:x16}\"";
+        }
+
+        return entity.Row.Version == 0
+            ? $"{{{NamesOf(entity.Row.Key)},\"deleted\":true{origin}{EntityContents.WriteSent(entity.Contents)}}}"
+            : $"{Write(entity.Row)[..^1]}{origin},\"clock\":\"{entity.Clock:x16}\""
+                + EntityContents.Write(entity.Contents) + (entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}");
+    }
 
     /// <param name="row">With its key.</param>
     public static string Write(EntityRow row)
     {
-        string[] names = row.Key.ToStringUtf8().Split('/', 2);
         int form = JsonTrailer.Of(StateStamp.Remove(row.State.Span)).Number;
         string mark = OwnMembersMark.FindMember(row.State.Span) is { } last ? $",\"{LastOwnMember}\":\"{JsonEncodedText.Encode(last)}\"" : "";
         mark += row.LastErasure == 0 ? "" : $",\"afterErasure\":\"{row.LastErasure:x16}\"";
-        return $"{{\"type\":\"{JsonEncodedText.Encode(names[0])}\",\"id\":\"{JsonEncodedText.Encode(names[1])}\","
-            + $"\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)},\"form\":{form}{mark}}}";
+        return $"{{{NamesOf(row.Key)},\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)},\"form\":{form}{mark}}}";
     }
 
     /// <summary>A stored state as JSON on one line.</summary>
@@ -83,19 +101,30 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             throw new FormatException("It is no JSON object.");
         }
 
-        string? stray = json.EnumerateObject().Select(member => member.Name).Except(Members).FirstOrDefault();
+        bool isDeleted = json.TryGetProperty("deleted", out JsonElement deleted) && deleted.ValueKind == JsonValueKind.True;
+        string? stray = json.EnumerateObject().Select(member => member.Name).Except(isDeleted ? MembersOfDeleted : Members).FirstOrDefault();
         if (stray is not null)
         {
-            throw new FormatException($"It has the unknown member '{stray}'.");
+            throw new FormatException(
+                isDeleted ? $"It has only the messages of a deleted entity, and takes no '{stray}'." : $"It has the unknown member '{stray}'.");
+        }
+
+        if (isDeleted && !(json.TryGetProperty("asOf", out _) && json.TryGetProperty(EntityContents.Sent, out _)))
+        {
+            throw new FormatException("'deleted' needs 'asOf' and 'sent', as an export writes them. An import deletes no entity.");
         }
 
         return new EntityLine(
             KeyOf(StringOf(json, "type"), StringOf(json, "id")),
             json.TryGetProperty("version", out _) ? ParseVersion(StringOf(json, "version")) : 0,
-            json.TryGetProperty("state", out JsonElement state) ? WithMark(StateOf(state), json) : throw new FormatException("It has no 'state'."),
+            json.TryGetProperty("state", out JsonElement state) ? WithMark(StateOf(state), json)
+                : isDeleted ? ByteString.Empty
+                : throw new FormatException("It has no 'state'."),
             json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null)
         {
             Contents = EntityContents.Read(json),
+            OnlyResends = isDeleted,
+            Cluster = json.TryGetProperty("cluster", out _) ? ParseVersion(StringOf(json, "cluster")) : 0,
             LacksAwaited = json.TryGetProperty(LacksWorkMember, out _),
             AsOf = json.TryGetProperty("asOf", out JsonElement asOf) ? TimeOf(asOf) : 0,
             Clock = json.TryGetProperty("clock", out _) ? ParseVersion(StringOf(json, "clock")) : 0,
@@ -123,6 +152,12 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         text.Length == 16 && ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong version)
             ? version
             : throw new FormatException($"A version has 16 hexadecimal digits, unlike '{text}'.");
+
+    private static string NamesOf(ByteString key)
+    {
+        string[] names = key.ToStringUtf8().Split('/', 2);
+        return $"\"type\":\"{JsonEncodedText.Encode(names[0])}\",\"id\":\"{JsonEncodedText.Encode(names[1])}\"";
+    }
 
     private static string RequireType(string? type) => Names.Require(type, "type") is var name && Names.IsOfApplicationType(name)
         ? name

@@ -133,6 +133,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         repair.StateClock = line.Contents is null ? 0 : line.Clock;
         repair.NeedsHold = line.NeedsHold;
         repair.UndoesStart = line.UndoesStart;
+        repair.OnlyResends = line.OnlyResends;
         if (!ignoresVersions && !line.UndoesStart)
         {
             repair.Version = line.Version;
@@ -158,7 +159,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             // A node of release 0.5.0 takes none of them.
             var plain = new Repair(repair) { StateClock = 0, NeedsHold = false };
             plain.PutBack?.Sent.Clear();
-            return await SendOnceAsync(line, plain, cancellation);
+            plain.PutBack?.IsOfThisCluster = false;
+            return repair.OnlyResends ? Names.RepairUnchanged : await SendOnceAsync(line, plain, cancellation);
         }
     }
 

@@ -22,6 +22,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     // The entities of the lines from a backup that were not refused, each with whether it was changed.
     private readonly ConcurrentDictionary<ByteString, bool> _imported = [];
     private TimerPause? _pause;
+    private HashSet<ulong>? _clusterMarks;
     private bool _putsBackSeveral;
     private bool _hasCheckedVersions;
     private bool _hasWarnedOfPause;
@@ -49,6 +50,12 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         {
             _hasCheckedVersions = true;
             await WarnOfOutdatedShardsAsync(cancellation);
+        }
+
+        if (line is { Cluster: not 0, Contents.Sent.Count: > 0 })
+        {
+            _clusterMarks ??= await ClusterMarks.ReadAsync(Caller.Client, cancellation);
+            line.Contents.IsOfThisCluster = _clusterMarks.Contains(line.Cluster);
         }
 
         return line with { MustBePutBack = _putsBackSeveral && line.Contents.Awaited.Count > 0, NeedsHold = _pause is not null };

@@ -22,7 +22,7 @@ internal sealed class NewerChildren(EntityCaller caller)
     /// <summary>Call for each line that was not refused. Thread-safe.</summary>
     public void Add(EntityLine line)
     {
-        if (line.Contents is null)
+        if (line.Contents is null || line.OnlyResends)
         {
             return;
         }

@@ -36,6 +36,7 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         Timers = { contents.ReplacesTimers ? [] : contents.Timers },
         Awaited = { contents.Awaited },
         Sent = { contents.Sent },
+        IsOfThisCluster = contents.IsOfThisCluster,
     };
 
     /// <summary>Puts into the <see cref="Head"/> what fits. Returns false if the rest needs <see cref="StageAsync"/>.</summary>

@@ -31,7 +31,7 @@ internal sealed class PastStates
             WarnOfUnsettled(key);
         }
 
-        if (found is null)
+        if (found is null or { Row.Version: 0 })
         {
             Console.Error.WriteLine(TerminalText.Escape($"there was no {key.ToStringUtf8()} at that time, or it has been erased since"));
             return ExitCodes.Failed;
@@ -45,7 +45,21 @@ internal sealed class PastStates
     /// <summary>Null if an import could not read the line, which the error stream then says.</summary>
     public static string? LineOf(BackupEntity entity, BackupSections backup)
     {
+        WarnOfWhatIsLacking(entity);
+        long bytes = entity.Contents.Collections.Sum(collection => collection.Items.Sum(item => (long)item.CalculateSize()));
+        if (bytes < ByteLines.MaxLineBytes && EntityLine.Write(entity, backup.Manifest) is var line
+            && Encoding.UTF8.GetByteCount(line) < ByteLines.MaxLineBytes - 1)
+        {
+            return line;
+        }
+
         string name = TerminalText.Escape(entity.Row.Key.ToStringUtf8());
+        Console.Error.WriteLine($"{name} is left out: its line would have more than {ByteLines.MaxLineBytes >> 20} MiB");
+        return null;
+    }
+
+    public static void WarnOfWhatIsLacking(BackupEntity entity)
+    {
         if (entity.AwaitsAnswer)
         {
             WarnOfAwaited(entity.Row.Key);
@@ -57,16 +71,6 @@ internal sealed class PastStates
                 $"check {sent.Key.ToStringUtf8()}: {sent.Message.Name} from {entity.Row.Key.ToStringUtf8()} was under way. "
                 + "It does not come a second time, so the backup may lack it there and in each entity that it has reached from there"));
         }
-
-        long bytes = entity.Contents.Collections.Sum(collection => collection.Items.Sum(item => (long)item.CalculateSize()));
-        if (bytes < ByteLines.MaxLineBytes && EntityLine.Write(entity, backup.Manifest.TakenAt) is var line
-            && Encoding.UTF8.GetByteCount(line) < ByteLines.MaxLineBytes - 1)
-        {
-            return line;
-        }
-
-        Console.Error.WriteLine($"{name} is left out: its line would have more than {ByteLines.MaxLineBytes >> 20} MiB");
-        return null;
     }
 
     public static void WarnOfAwaited(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(

@@ -10,7 +10,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Migration;
 
 /// <summary>An entity in a backup.</summary>
-/// <param name="Row">With its key.</param>
+/// <param name="Row">With its key. Its version is 0 if the entity was deleted, and only messages of it were left.</param>
 /// <param name="Contents">Its maps, lists and timers, and the requests whose answers it waits for.</param>
 /// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way or given up that the contents lack.</param>
 /// <param name="Clock">See <see cref="UndoneReceipts.ClockOfState"/>.</param>
@@ -23,6 +23,7 @@ internal sealed record BackupEntity(EntityRow Row, PutBack Contents, bool Awaits
 /// <summary>Reads stored entities from a backup, without the application's code.</summary>
 internal sealed class BackupStates
 {
+    private readonly ByteString _prefix;
     private readonly byte[] _first;
     private readonly byte[] _end;
     private readonly Action<BackupEntity> _onEntity;
@@ -37,6 +38,7 @@ internal sealed class BackupStates
 
     private BackupStates(ByteString prefix, bool isWholeKey, Action<BackupEntity> onEntity)
     {
+        _prefix = prefix;
         _first = EntityKeys.Row(prefix.Span);
         _end = isWholeKey ? [.. _first, 0] : EntityKeys.After(_first);
         _onEntity = onEntity;
@@ -115,6 +117,10 @@ internal sealed class BackupStates
             {
                 _undecided.Add((writer, ReadEntity(tables, EntityQueries.WithoutCallers(row, key.Span), letters), IsAfter: true));
             }
+            else if (ReadDeleted(tables, key, letters) is { } deleted)
+            {
+                _undecided.Add((writer, deleted, IsAfter: true));
+            }
         }
     }
 
@@ -149,12 +155,28 @@ internal sealed class BackupStates
         }
 
         bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, _headStarts, contents);
-        ulong nowMs = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        EntityCall[] lost = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, row.Key, _headStarts, contents, nowMs);
         return new BackupEntity(row, contents, awaitsAnswer || letters.HasOwn(row.Key), UndoneReceipts.ClockOfState(tables, row.Key.Span))
         {
-            LostMessages = [.. lost, .. letters.ReadAll(row.Key, _headStarts, contents)],
+            LostMessages = ReadSent(tables, row.Key, letters, contents),
         };
+    }
+
+    /// <summary>Null if none of its messages to others is left.</summary>
+    private BackupEntity? ReadDeleted(EntityTables tables, ByteString key, ExportedLetters letters)
+    {
+        var contents = new PutBack();
+        EntityCall[] lost = ReadSent(tables, key, letters, contents);
+        return contents.Sent.Count + lost.Length == 0
+            ? null
+            : new BackupEntity(new EntityRow { Key = key }, contents, AwaitsAnswer: false, Clock: 0) { LostMessages = lost };
+    }
+
+    /// <summary>Returns the messages that do not go into the contents.</summary>
+    private EntityCall[] ReadSent(EntityTables tables, ByteString key, ExportedLetters letters, PutBack contents)
+    {
+        ulong nowMs = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        EntityCall[] lost = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, key, _headStarts, contents, nowMs);
+        return [.. lost, .. letters.ReadAll(key, _headStarts, contents)];
     }
 
     private void ReadRows(EntityMachine machine, Action<BackupEntity> onEntity)
@@ -165,6 +187,16 @@ internal sealed class BackupStates
             if (machine.Tables.Rows.ReadAt(cursor) is { Version: not 0 } row)
             {
                 onEntity(ReadEntity(machine.Tables, EntityQueries.WithoutCallers(row, EntityKeys.EntityOf(cursor.Key)), letters));
+            }
+        }
+
+        IEnumerable<ByteString> deleted = ExportedMessages.FindDeletedSenders(machine.Tables, _prefix)
+            .Union(letters.Senders.Where(key => machine.Tables.Rows.ReadHead(key.Span).Version == 0));
+        foreach (ByteString key in deleted.Where(key => IsWanted(EntityKeys.Row(key.Span))))
+        {
+            if (ReadDeleted(machine.Tables, key, letters) is { } sender)
+            {
+                onEntity(sender);
             }
         }
     }

@@ -9,11 +9,14 @@ namespace ActorPhysics.Entities.Processes;
 internal sealed class ChildRole(HandlerContext context, StepStore store, StepSends sends)
 {
     private const string ResultKey = "result";
+    private const string GoneFailure = "The child has no result. It was deleted, was erased or has expired, or an operator has dropped its start.";
     private const int LongestReason = 2000;
 
     private ParentRow? Parent => store.Process.Parent;
 
     public bool OwesAnswer => Parent is { IsAnswered: false };
+
+    public static bool IsGone(ServiceAnswer end) => end.Failure == GoneFailure;
 
     /// <param name="isInDoubt">Null to go by what has happened to the child.</param>
     public ServiceAnswer FailureOf(string reason, bool? isInDoubt = null)
@@ -100,8 +103,7 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
         }
     }
 
-    private static ServiceAnswer Gone() =>
-        new() { Failure = "The child has no result. It was deleted, was erased or has expired, or an operator has dropped its start." };
+    private static ServiceAnswer Gone() => new() { Failure = GoneFailure };
 
     private void Tell(string parent, Message message) => sends.Add(new Send { Entity = ByteString.CopyFromUtf8(parent), Message = message });
 }

@@ -110,6 +110,19 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
         return true;
     }
 
+    /// <summary>For an item that a put-back has yet to start again. Its child may be gone by then, and cannot tell its end a second time.</summary>
+    public void KeepEarlyEnd(ulong tag, ServiceAnswer end)
+    {
+        if (context.Source.Restores.WasPutBack && !ChildRole.IsGone(end))
+        {
+            store.Requests.Set(KeyOfEarlyEnd(tag), end);
+        }
+    }
+
+    /// <summary>Null unless the child is gone, and has told its end before its item was started again.</summary>
+    public async ValueTask<ServiceAnswer?> FindEarlyEndAsync(ulong tag, ServiceAnswer present) =>
+        ChildRole.IsGone(present) ? await store.Requests.FindAsync(KeyOfEarlyEnd(tag), ServiceAnswer.Parser).ConfigureAwait(true) : null;
+
     /// <param name="end">The answer of a call, or the news of a child's end or refusal.</param>
     public async ValueTask HoldAsync(RunningItem item, Message end)
     {
@@ -214,6 +227,8 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
             store.Main.Set(KeyOfLeft(row.Tag), row is { Held: 0, Running.Count: 0 } ? null : row);
         }
     }
+
+    private static string KeyOfEarlyEnd(ulong tag) => $"early {tag:x16}";
 
     private void RemoveAnswer(int index)
     {

@@ -78,7 +78,13 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         if (fanOut.Find(tag) is not { } item)
         {
             // After a put-back, the item has yet to be started again, and then gets this answer once more.
-            return row.Phase == FanOutPhase.Open && row.Started < row.Count;
+            bool isEarly = row.Phase == FanOutPhase.Open && row.Started < row.Count;
+            if (isEarly && message.Name == StepSignal.Ended)
+            {
+                fanOut.KeepEarlyEnd(tag, message.Answer);
+            }
+
+            return isEarly;
         }
 
         if (message.Name == StepSignal.Ended && fanOut.TryRequeueEnd(item, message))
@@ -86,7 +92,14 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
             return true;
         }
 
-        await fanOut.HoldAsync(item, message).ConfigureAwait(true);
+        Message end = message;
+        if (message.Name == StepSignal.Ended && await fanOut.FindEarlyEndAsync(tag, message.Answer).ConfigureAwait(true) is { } early)
+        {
+            end = new Message(message) { Answer = early };
+            isFailure = !early.HasBody;
+        }
+
+        await fanOut.HoldAsync(item, end).ConfigureAwait(true);
         if (row.Phase == FanOutPhase.Open && (fanOut.HasAllAnswers || (isFailure && row.StopsOnFailure)))
         {
             WaitEnds ends = runner.Ends.WithEndBy(message.StepTag);

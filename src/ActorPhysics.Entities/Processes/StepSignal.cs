@@ -27,7 +27,7 @@ internal sealed record StepSignal(
 
     // To a parent.
     public const string Started = $"Answer<{Start}>";
-    public const string Ended = "$step-ended";
+    public const string Ended = StepItems.EndedMessage;
 
     // From a process to itself.
     public const string Next = StepItems.NextMessage;

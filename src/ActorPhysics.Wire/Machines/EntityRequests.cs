@@ -358,6 +358,7 @@ internal static class EntityRequests
             and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
         && outcome is { Steering: >= Steering.None and <= Steering.Confirm }
         && (!outcome.Erases || (outcome.ChangeCase != Outcome.ChangeOneofCase.None && outcome.ChangedTogether.All(static key => IsKey(key.Span))))
+        && (outcome.Resends is null || (outcome.ImportedAsOf != 0 && IsValid(outcome.Resends)))
         && (outcome.PutBack is null || ((outcome.HasState || outcome.HasPatch) && IsValid(outcome.PutBack)))
         && (outcome.Events.Count == 0 || outcome.Events.All(static each => each.Name.Length > 0))
         && (outcome.Collections.Count == 0 || outcome.Collections.All(IsValid))

@@ -40,6 +40,8 @@ internal sealed class ExportedLetters
         }
     }
 
+    public IEnumerable<ByteString> Senders => _keysBySender.Keys;
+
     /// <param name="item">Of a line's sent messages.</param>
     public static void PutBack(in EntityWrite write, OwedItem item, string reason)
     {

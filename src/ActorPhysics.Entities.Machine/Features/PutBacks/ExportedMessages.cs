@@ -14,15 +14,17 @@ internal static class ExportedMessages
     /// <param name="nowMs">A receiver may have forgotten a message that is a day older.</param>
     public static EntityCall[] ReadAll(EntityTables tables, ByteString entity, ExportedHeadStarts headStarts, PutBack contents, ulong nowMs)
     {
+        // The line of a deleted entity awaits nothing, so its questions count as messages.
+        bool isDeleted = tables.Rows.ReadHead(entity.Span).Version == 0;
         List<EntityCall> missing = [];
         int bytes = contents.Awaited.Sum(static work => work.CalculateSize());
-        foreach (OwedItem item in OwedListing.ReadPendingOf(tables, entity).Where(item => IsToOther(tables, entity, item)))
+        foreach (OwedItem item in OwedListing.ReadPendingOf(tables, entity).Where(item => IsToOther(tables, entity, item, isDeleted)))
         {
             AwaitedWork work = ExportedRequests.ToExported(entity, item);
             work.Send.HeadStartMs = headStarts.Of(tables, item);
             bytes += work.CalculateSize();
             bool fits = bytes <= ExportedRequests.MaxBytes && contents.Sent.Count < EntityRequests.MaxPageRows;
-            if (fits && item.HeldAs.IsEmpty && item.Since + Receipts.KeyLifetimeMs > nowMs)
+            if (fits && item.HeldAs.IsEmpty && item.Since + Receipts.KeyLifetimeMs > nowMs && ErasedWork.MarkOf(tables, entity.Span, item) == 0)
             {
                 contents.Sent.Add(work);
             }
@@ -35,8 +37,27 @@ internal static class ExportedMessages
         return [.. missing];
     }
 
-    public static void PutBack(in EntityWrite write, IList<AwaitedWork> sent)
+    /// <summary>The deleted entities whose keys have the prefix, and which have messages or calls under way.</summary>
+    public static IEnumerable<ByteString> FindDeletedSenders(EntityTables tables, ByteString prefix)
     {
+        byte[] from = [(byte)EntityTable.Lanes, .. prefix.Span];
+        byte[] end = EntityKeys.After(from);
+        while (tables.Store.Scan(from, end) is var lane && lane.MoveNext())
+        {
+            ByteString sender = ByteString.CopyFrom(EntityKeys.EntityOf(lane.Key));
+            from = EntityKeys.After(EntityKeys.Owned(EntityTable.Lanes, sender.Span, []));
+            if (tables.Rows.ReadHead(sender.Span).Version == 0)
+            {
+                yield return sender;
+            }
+        }
+    }
+
+    /// <param name="hasLivedHere">Whether the entity shows by itself that the backup is of this cluster.</param>
+    public static void PutBack(in EntityWrite write, PutBack line, bool hasLivedHere)
+    {
+        IList<AwaitedWork> sent = line.Sent;
+
         // An entity that a restore has erased has kept the very messages of that backup.
         bool isRevived = sent.Count > 0 && write.Commit.ExpectedVersion == 0 && Tombstones.Find(write.Tables, write.Entity) is { IsRepeated: true };
         foreach (AwaitedWork work in isRevived ? [] : sent)
@@ -52,13 +73,15 @@ internal static class ExportedMessages
                 item.IsAnswered = work.Send.WantsAnswer;
 
                 // In another cluster, a receiver has no receipt for a message that its state has had.
-                HeldCalls.RaiseDoubt(item, write.Commit.ExpectedVersion == 0 ? KeyDoubt.Order : KeyDoubt.None);
+                HeldCalls.RaiseDoubt(item, hasLivedHere || line.IsOfThisCluster ? KeyDoubt.None : KeyDoubt.Order);
                 write.Tables.Lanes.Add(write.Context, write.Entity, item);
             }
         }
     }
 
-    private static bool IsToOther(EntityTables tables, ByteString entity, OwedItem item) =>
-        item is { IsUndone: false, UnsentSince: 0 } and ({ Call.AnswerToken: 0 } or { IsAnswered: true })
-        && UnsentMessages.IsToOther(entity.Span, item) && ErasedWork.MarkOf(tables, entity.Span, item) == 0;
+    /// <summary>A child's end counts too, since the child may be gone when its parent asks again.</summary>
+    private static bool IsToOther(EntityTables tables, ByteString entity, OwedItem item, bool isDeleted) =>
+        item is { IsUndone: false, UnsentSince: 0 }
+        && (isDeleted || (item is { Call.AnswerToken: 0 } or { IsAnswered: true } && ErasedWork.MarkOf(tables, entity.Span, item) == 0))
+        && (UnsentMessages.IsToOther(entity.Span, item) || (item.Call.Message?.Name == StepItems.EndedMessage && item.Call.Key != entity));
 }

@@ -19,7 +19,9 @@ internal sealed class PutBacksFeature : Feature
 
     public static uint CountOf(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.Count ?? 0;
 
-    public static bool WasPutBack(EntityTables tables, ReadOnlySpan<byte> entity) => CountOf(tables, entity) > 0;
+    /// <summary>Whether an import has had it repeat work, also if it had been deleted by the time of the backup.</summary>
+    public static bool MayRepeatMessages(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        Find(tables, entity) is { Count: > 0 } or { HasResent: true };
 
     /// <summary>When an import last brought a line from a backup for the entity, also one that changed nothing; 0 if none has.</summary>
     public static ulong ImportedAt(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.ImportedAt ?? 0;
@@ -125,7 +127,7 @@ internal sealed class PutBacksFeature : Feature
         row.PeriodDoubt = null;
         WorkUnderWay.Undo(write, back, row, hasStagedTimers);
         Save(write.Tables, write.Entity, row);
-        ExportedMessages.PutBack(write, back.Sent);
+        ExportedMessages.PutBack(write, back, hasLivedHere: write.Commit.ExpectedVersion != 0);
         ExportedRequests.PutBack(write, row, back);
     }
 
@@ -137,7 +139,13 @@ internal sealed class PutBacksFeature : Feature
         {
             PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();
             row.ImportedAt = write.Context.Time.UnixMilliseconds;
+            row.HasResent |= outcome.Resends is not null;
             Save(write.Tables, write.Entity, row);
+        }
+
+        if (outcome.Resends is { } line)
+        {
+            ExportedMessages.PutBack(write, line, hasLivedHere: false);
         }
     }
 

@@ -22,6 +22,9 @@ internal static class StepItems
     /// <summary>The failure with which a shard returns a start, so that the parent chooses another id. It is replicated state.</summary>
     public const string TakenIdFailure = "A child that a put-back has undone has this id.";
 
+    /// <summary>Tells a parent the result or failure of its child.</summary>
+    public const string EndedMessage = "$step-ended";
+
     /// <summary>Asks a child to tell its end again.</summary>
     public const string ProbeMessage = "$step-probe";
 

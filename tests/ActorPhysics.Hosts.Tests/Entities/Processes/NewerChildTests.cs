@@ -25,6 +25,11 @@ public sealed class NewerChildTests
         GivenId,
         TellsParent,
         PaysInHandler,
+        AwaitsClient,
+        AwaitsClientAndGoes,
+
+        /// <summary>Each awaits a client, and the second deletes itself.</summary>
+        OneAtOnce,
     }
 
     [Theory]
@@ -129,6 +134,96 @@ public sealed class NewerChildTests
         Assert.Equal(5, (await cluster.EntitiesOf(1).States<PayoutState>().GetAsync("named"))?.Fee);
     }
 
+    [Theory]
+    [InlineData(Host.Standalone, Shape.AwaitsClientAndGoes)]
+    [InlineData(Host.Akka, Shape.AwaitsClient)]
+    public async Task The_credit_and_the_end_of_one_that_is_gone_come_again_if_they_were_under_way(Host host, Shape shape)
+    {
+        await using HostCluster cluster = await StartAsync(host);
+        string[] lines = await BackUpWithEndsUnderWayAsync(cluster, shape);
+        await SettleAsync(cluster);
+        foreach (string child in shape == Shape.AwaitsClient ? await UntilChildrenAsync(cluster, 3) : [])
+        {
+            await cluster.SucceedsAsync("entities", "delete", "payout", child, "--force");
+        }
+
+        await ImportAsync(cluster, lines);
+
+        Assert.Equal((Opening - Paid, Opening + Paid), await SettleAsync(cluster));
+        Assert.Equal(Paid, (await ReadPayrollAsync(cluster))?.Reported);
+        long children = await cluster.EntitiesOf(1).States<PayoutState>().Where(each => each.Step == "Credit").CountAsync();
+        Assert.Equal(shape == Shape.AwaitsClient ? 3 : 0, children);
+    }
+
+    [Fact]
+    public async Task Another_cluster_of_the_same_name_holds_the_messages_of_one_that_was_deleted()
+    {
+        await using HostCluster former = await StartAsync(Host.Standalone);
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        string[] lines = await BackUpWithEndsUnderWayAsync(former, Shape.AwaitsClientAndGoes);
+
+        await ImportAsync(cluster, lines[1..]);
+
+        await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox", "--dead")).Split("till/b").Length > 3);
+        Assert.Equal(Opening, await CentsAsync(cluster, "b"));
+    }
+
+    [Fact]
+    public async Task The_parent_keeps_the_result_of_one_that_ends_and_goes_before_it_is_started_again()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        string[] lines = await BackUpAsync(cluster, Shape.OneAtOnce);
+        await ApproveAsync(cluster, (await UntilChildrenAsync(cluster, 1))[0]);
+        string[] children = await UntilChildrenAsync(cluster, 2);
+
+        // The parent asks its first child again, which cannot answer yet.
+        await cluster.SucceedsAsync("entities", "pause", "payout", children[0]);
+        await ImportAsync(cluster, lines[..1]);
+        await UntilChildrenAsync(cluster, 1);
+        await ApproveAsync(cluster, children[1]);
+        await HostCluster.UntilAsync(async () => !(await cluster.SucceedsAsync("outbox", "--json")).Contains(children[1]));
+        await cluster.SucceedsAsync("entities", "resume", "payout", children[0]);
+        await ApproveAsync(cluster, (await UntilChildrenAsync(cluster, 3))[2]);
+
+        Assert.Equal((Opening - Paid, Opening + Paid), await SettleAsync(cluster));
+        Assert.Equal(Paid, (await ReadPayrollAsync(cluster))?.Reported);
+    }
+
+    private static async Task<string[]> UntilChildrenAsync(HostCluster cluster, int count)
+    {
+        string[] ids = [];
+        await HostCluster.UntilAsync(async () =>
+            (ids = await cluster.EntitiesOf(1).ReadChildrenAsync("payroll", "may").Select(each => each.Id).ToArrayAsync()).Length == count);
+        return ids;
+    }
+
+    private static async Task ApproveAsync(HostCluster cluster, string child)
+    {
+        await HostCluster.UntilAsync(async () => await cluster.EntitiesOf(1).States<PayoutState>().GetAsync(child) is not null);
+        await cluster.EntitiesOf(1).Get("payout", child).AskAsync(new PayNow());
+    }
+
+    private static async Task<string[]> BackUpWithEndsUnderWayAsync(HostCluster cluster, Shape shape)
+    {
+        await OpenAsync(cluster, shape);
+        await HostCluster.UntilAsync(async () => await CentsAsync(cluster, "a") == Opening - Paid);
+        string[] children = await UntilChildrenAsync(cluster, 3);
+        foreach (string child in children)
+        {
+            await cluster.SucceedsAsync("entities", "pause", "payout", child);
+            await ApproveAsync(cluster, child);
+        }
+
+        string[] lines = await ExportAsync(cluster, thenResume: "--all");
+        Assert.Equal(Opening, await CentsAsync(cluster, "b"));
+        foreach (string child in children)
+        {
+            await cluster.SucceedsAsync("entities", "resume", "payout", child);
+        }
+
+        return lines;
+    }
+
     private static Task<PayrollState?> ReadPayrollAsync(HostCluster cluster) => cluster.EntitiesOf(1).States<PayrollState>().GetAsync("may");
 
     private static async Task<long> CentsAsync(HostCluster cluster, string id) =>
@@ -229,6 +324,8 @@ public sealed class NewerChildTests
 
     internal sealed class Payroll : Process<PayrollState>
     {
+        private IEnumerable<Pay> Payments => Enumerable.Range(1, 3).Select(cents => new Pay(cents, State.Shape));
+
         public void Handle(Plan plan)
         {
             State.Shape = plan.Shape;
@@ -243,7 +340,7 @@ public sealed class NewerChildTests
 
         private Step PayAll() => State.Shape == Shape.GivenId
             ? Run<Payout>("named", new Pay(Paid, State.Shape), then: PaidOne)
-            : RunAll<Payout>(Enumerable.Range(1, 3).Select(cents => new Pay(cents, State.Shape)), then: PaidAll);
+            : RunAll<Payout>(Payments, then: PaidAll, atOnce: State.Shape == Shape.OneAtOnce ? 1 : 3);
 
         private Step PaidOne(Answer<Pay, long> payout) => Finish(payout.Reply);
 
@@ -265,12 +362,16 @@ public sealed class NewerChildTests
     {
         public Shape Shape { get; set; }
 
+        public long Cents { get; set; }
+
         public long Fee { get; set; }
     }
 
     internal sealed class Payout : Process<PayoutState>
     {
         public void Handle(Book fee) => State.Fee = fee.Cents;
+
+        public void Handle(PayNow _) => MoveTo(Credit);
 
         public void Handle(Move move)
         {
@@ -280,7 +381,7 @@ public sealed class NewerChildTests
 
         private Step Start(Pay pay)
         {
-            State.Shape = pay.Shape;
+            (State.Cents, State.Shape) = (pay.Cents, pay.Shape);
             if (pay.Shape == Shape.Grandchildren)
             {
                 return Run<Payout>(pay with { Shape = Shape.Plain }, then: HandOn);
@@ -291,14 +392,18 @@ public sealed class NewerChildTests
                 Send<Till>("a", new Book(-pay.Cents));
             }
 
-            return Call("bank", new Clear(pay.Cents), then: Cleared);
+            return pay.Shape is Shape.AwaitsClient or Shape.AwaitsClientAndGoes or Shape.OneAtOnce
+                ? After(TimeSpan.FromDays(1), then: Credit)
+                : Call("bank", new Clear(pay.Cents), then: Cleared);
         }
 
         private Step HandOn(Answer<Pay, long> payout) => EndWith(payout.Reply);
 
-        private Step Cleared(Answer<Clear, bool> clearing)
+        private Step Cleared(Answer<Clear, bool> _) => Credit();
+
+        private Step Credit()
         {
-            long cents = clearing.Request.Cents;
+            long cents = State.Cents;
             if (State.Shape == Shape.PaysInHandler)
             {
                 Send<Payout>(Id, new Move(cents));
@@ -310,7 +415,7 @@ public sealed class NewerChildTests
             {
                 Send<Payroll>("may", new Book(cents));
             }
-            else if (State.Shape == Shape.ChildDeletesItself)
+            else if (State is { Shape: Shape.ChildDeletesItself or Shape.AwaitsClientAndGoes } or { Shape: Shape.OneAtOnce, Cents: 2 })
             {
                 Delete();
             }
