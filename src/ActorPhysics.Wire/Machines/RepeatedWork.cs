@@ -67,7 +67,7 @@ internal static class RepeatedWork
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            if (outcome.ImportedAsOf != 0 || (outcome.PutBack is { } back && IsOfImport(back)))
+            if (outcome is { ImportedAsOf: not 0 } or { Resends: not null } || (outcome.PutBack is { } back && IsOfImport(back)))
             {
                 return true;
             }
