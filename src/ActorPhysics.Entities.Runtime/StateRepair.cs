@@ -34,7 +34,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 
         if (Repair.OnlyResends)
         {
-            return (Resend(), before);
+            return (Resend(version), before);
         }
 
         // An entity of a type that this build has dropped can still be deleted.
@@ -96,12 +96,12 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
         }
 
-        if (outcome.PutBack is { Sent.Count: > 0 } && machineVersion is > 1 and < EntityRequests.KeptRepeatsVersion)
+        if (outcome.PutBack is { Sent.Count: > 0 } or { HasIsOfThisCluster: true } && machineVersion is > 1 and < EntityRequests.KeptRepeatsVersion)
         {
             // No receiver would handle them.
             outcome.PutBack = outcome.PutBack.Clone();
             outcome.PutBack.Sent.Clear();
-            outcome.PutBack.IsOfThisCluster = false;
+            outcome.PutBack.ClearIsOfThisCluster();
         }
 
         // A repair that names the present version edits the present state. Any other may take a put-back back.
@@ -128,17 +128,33 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
 
-    private Outcome Resend()
+    private Outcome Resend(ulong version)
     {
+        if (types.Find(call.Key.Span) is null)
+        {
+            throw UnknownType();
+        }
+
+        if (version != 0 && Repair.PutBack is { Awaited.Count: > 0 })
+        {
+            throw new RefusedException(
+                "It had been deleted, and exists again. Its present state would get the answers that it awaited then. Delete it first, or "
+                + "remove 'awaited' from its line.");
+        }
+
         if (marks.Erasure is { } erasure && erasure.Time > Repair.AsOf && !Repair.RestoresErased)
         {
             throw new RefusedException($"It was erased at {TextOf(erasure.Time)}. To send its messages all the same, pass --with-erased.");
         }
 
         // No receiver of an earlier version would handle them.
-        return ImportedAsOf == 0
-            ? new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }
-            : new Outcome { Reply = new CallReply { Json = Names.RepairChanged }, Resends = Repair.PutBack, ImportedAsOf = ImportedAsOf };
+        if (ImportedAsOf == 0)
+        {
+            return new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } };
+        }
+
+        var work = new PutBack(Repair.PutBack) { ForgetsSince = marks.IsImportHeld && version == 0 ? ImportedAsOf : 0 };
+        return new Outcome { Reply = new CallReply { Json = Names.RepairChanged }, Resends = work, ImportedAsOf = ImportedAsOf };
     }
 
     /// <summary>An import's hold covers the entity all the same. A new version stops the transactions that have read it already.</summary>

@@ -16,11 +16,11 @@ namespace ActorPhysics.Cli.Entities;
 /// </summary>
 internal static class EntityContents
 {
+    public const string Awaited = "awaited";
     public const string Sent = "sent";
 
     private const string Collections = "collections";
     private const string Timers = "timers";
-    private const string Awaited = "awaited";
 
     // A process's delay a second time, because it belongs to the state, and must keep its cause in a line whose timers were removed.
     private const string Delay = "delay";
@@ -45,12 +45,11 @@ internal static class EntityContents
             Write(json, Delay, [Named(delay)]);
         }
 
-        Write(json, Awaited, contents.Awaited);
-        Write(json, Sent, contents.Sent);
+        WriteWork(json, contents);
     });
 
-    /// <summary>Only that member, after a comma.</summary>
-    public static string WriteSent(PutBack contents) => WriteMembers(json => Write(json, Sent, contents.Sent));
+    /// <summary>Only what is awaited and sent, of which there must be some.</summary>
+    public static string WriteWork(PutBack contents) => WriteMembers(json => WriteWork(json, contents));
 
     /// <summary>Null if the line has none of the members.</summary>
     /// <exception cref="FormatException">One is not as an export writes it.</exception>
@@ -67,6 +66,12 @@ internal static class EntityContents
         contents.Awaited.Add(line.TryGetProperty(Awaited, out JsonElement awaited) ? ReadEach(awaited, Awaited, ReadAwaited) : []);
         contents.Sent.Add(line.TryGetProperty(Sent, out JsonElement sent) ? ReadEach(sent, Sent, ReadSent) : []);
         return Array.Exists(Members, member => line.TryGetProperty(member, out _)) ? contents : null;
+    }
+
+    private static void WriteWork(Utf8JsonWriter json, PutBack contents)
+    {
+        Write(json, Awaited, contents.Awaited);
+        Write(json, Sent, contents.Sent);
     }
 
     private static string WriteMembers(Action<Utf8JsonWriter> write)

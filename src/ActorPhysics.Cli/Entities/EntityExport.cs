@@ -51,7 +51,7 @@ internal sealed class EntityExport(ByteString prefix)
         {
             skipping.Count(entity.Contents);
             repeating.Count(entity.Contents);
-            if (entity is { Row.Version: 0, Contents.Sent.Count: 0 })
+            if (entity is { Row.Version: 0, Contents: { Sent.Count: 0, Awaited.Count: 0 } })
             {
                 PastStates.WarnOfWhatIsLacking(entity);
             }

@@ -30,7 +30,8 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         .. EntityContents.Members,
     ];
 
-    private static readonly string[] MembersOfDeleted = ["type", "id", "deleted", "asOf", "cluster", EntityContents.Sent];
+    private static readonly string[] MembersOfDeleted =
+        ["type", "id", "deleted", "asOf", "cluster", LacksWorkMember, EntityContents.Awaited, EntityContents.Sent];
 
     /// <summary>Null if the line has only a state.</summary>
     public PutBack? Contents { get; init; }
@@ -44,7 +45,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>See <see cref="ClusterMarks"/>. 0 if the line has none.</summary>
     public ulong Cluster { get; init; }
 
-    /// <summary>Whether the entity had been deleted by the time of the backup, so that the line has only its messages.</summary>
+    /// <summary>Whether the entity had been deleted by the time of the backup, so that the line has only its work under way.</summary>
     public bool OnlyResends { get; init; }
 
     /// <summary>If the entity had begun again after an erasure: the clock of that.</summary>
@@ -67,15 +68,16 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     public static string Write(BackupEntity entity, BackupManifest backup)
     {
         string origin = $",\"asOf\":\"{ArchiveTime.Text(backup.TakenAt)}\"";
-        if (entity.Contents.Sent.Count > 0 && ClusterMarks.Of(backup) is not 0 and var cluster)
+        bool asksOthers = entity.Contents.Awaited.Any(work => work.Send.HasEntity && (work.Send.WantsAnswer || work.Parts.Count > 0));
+        if ((asksOthers || entity.Contents.Sent.Count > 0) && ClusterMarks.Of(backup) is not 0 and var cluster)
         {
             origin += $",\"cluster\":\"{cluster:x16}\"";
         }
 
+        string end = entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}";
         return entity.Row.Version == 0
-            ? $"{{{NamesOf(entity.Row.Key)},\"deleted\":true{origin}{EntityContents.WriteSent(entity.Contents)}}}"
-            : $"{Write(entity.Row)[..^1]}{origin},\"clock\":\"{entity.Clock:x16}\""
-                + EntityContents.Write(entity.Contents) + (entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}");
+            ? $"{{{NamesOf(entity.Row.Key)},\"deleted\":true{origin}{EntityContents.WriteWork(entity.Contents)}{end}"
+            : $"{Write(entity.Row)[..^1]}{origin},\"clock\":\"{entity.Clock:x16}\"{EntityContents.Write(entity.Contents)}{end}";
     }
 
     /// <param name="row">With its key.</param>
@@ -101,17 +103,17 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             throw new FormatException("It is no JSON object.");
         }
 
-        bool isDeleted = json.TryGetProperty("deleted", out JsonElement deleted) && deleted.ValueKind == JsonValueKind.True;
+        bool isDeleted = json.TryGetProperty("deleted", out JsonElement deleted);
+        if (isDeleted && !(deleted.ValueKind == JsonValueKind.True && json.TryGetProperty("asOf", out _)))
+        {
+            throw new FormatException("'deleted' must be true and have 'asOf' beside it, as an export writes them. An import deletes no entity.");
+        }
+
         string? stray = json.EnumerateObject().Select(member => member.Name).Except(isDeleted ? MembersOfDeleted : Members).FirstOrDefault();
         if (stray is not null)
         {
             throw new FormatException(
-                isDeleted ? $"It has only the messages of a deleted entity, and takes no '{stray}'." : $"It has the unknown member '{stray}'.");
-        }
-
-        if (isDeleted && !(json.TryGetProperty("asOf", out _) && json.TryGetProperty(EntityContents.Sent, out _)))
-        {
-            throw new FormatException("'deleted' needs 'asOf' and 'sent', as an export writes them. An import deletes no entity.");
+                isDeleted ? $"It has only the work of a deleted entity, and takes no '{stray}'." : $"It has the unknown member '{stray}'.");
         }
 
         return new EntityLine(
@@ -122,7 +124,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
                 : throw new FormatException("It has no 'state'."),
             json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null)
         {
-            Contents = EntityContents.Read(json),
+            Contents = EntityContents.Read(json) ?? (isDeleted ? new PutBack() : null),
             OnlyResends = isDeleted,
             Cluster = json.TryGetProperty("cluster", out _) ? ParseVersion(StringOf(json, "cluster")) : 0,
             LacksAwaited = json.TryGetProperty(LacksWorkMember, out _),

@@ -154,12 +154,13 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             return await SendOnceAsync(line, repair, cancellation);
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest
-            && repair is { StateClock: not 0 } or { NeedsHold: true } or { PutBack.Sent.Count: > 0 })
+            && repair is { StateClock: not 0 } or { NeedsHold: true } or { OnlyResends: true }
+                or { PutBack: { Sent.Count: > 0 } or { HasIsOfThisCluster: true } })
         {
             // A node of release 0.5.0 takes none of them.
             var plain = new Repair(repair) { StateClock = 0, NeedsHold = false };
             plain.PutBack?.Sent.Clear();
-            plain.PutBack?.IsOfThisCluster = false;
+            plain.PutBack?.ClearIsOfThisCluster();
             return repair.OnlyResends ? Names.RepairUnchanged : await SendOnceAsync(line, plain, cancellation);
         }
     }

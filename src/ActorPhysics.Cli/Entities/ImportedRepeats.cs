@@ -23,6 +23,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private readonly ConcurrentDictionary<ByteString, bool> _imported = [];
     private TimerPause? _pause;
     private HashSet<ulong>? _clusterMarks;
+    private long _foreignLines;
     private bool _putsBackSeveral;
     private bool _hasCheckedVersions;
     private bool _hasWarnedOfPause;
@@ -52,10 +53,11 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             await WarnOfOutdatedShardsAsync(cancellation);
         }
 
-        if (line is { Cluster: not 0, Contents.Sent.Count: > 0 })
+        if (line.Cluster != 0)
         {
             _clusterMarks ??= await ClusterMarks.ReadAsync(Caller.Client, cancellation);
             line.Contents.IsOfThisCluster = _clusterMarks.Contains(line.Cluster);
+            _foreignLines += line.Contents.IsOfThisCluster ? 0 : 1;
         }
 
         return line with { MustBePutBack = _putsBackSeveral && line.Contents.Awaited.Count > 0, NeedsHold = _pause is not null };
@@ -92,6 +94,13 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     /// <exception cref="RequestException">The children could not be put back, or the timers not resumed.</exception>
     public async Task<bool> FinishAsync(long linesRead, bool isPartial, CancellationToken cancellation)
     {
+        if (_foreignLines > 0)
+        {
+            await Console.Error.WriteLineAsync(
+                $"{_foreignLines} lines with messages or questions under way may be of another cluster, or from before a restore. Those of "
+                + "entities that did not exist here are held, since their receivers' states may have had them. See 'actorphysics outbox --dead'.");
+        }
+
         bool hasAllChildren = await new ChildPutBack(repairer, NoteApplied).RunAsync(_children, _putsBackSeveral, cancellation);
         if (!_imported.IsEmpty)
         {

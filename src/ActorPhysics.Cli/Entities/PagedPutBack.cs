@@ -29,15 +29,23 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
     private bool HasAllTimersInHead => Head.Timers.Count == contents.Timers.Count;
 
     /// <summary>The part of the contents that never travels in pages.</summary>
-    public static PutBack HeadOf(PutBack contents) => new()
+    public static PutBack HeadOf(PutBack contents)
     {
-        ReplacesCollections = contents.ReplacesCollections,
-        ReplacesTimers = contents.ReplacesTimers,
-        Timers = { contents.ReplacesTimers ? [] : contents.Timers },
-        Awaited = { contents.Awaited },
-        Sent = { contents.Sent },
-        IsOfThisCluster = contents.IsOfThisCluster,
-    };
+        var head = new PutBack
+        {
+            ReplacesCollections = contents.ReplacesCollections,
+            ReplacesTimers = contents.ReplacesTimers,
+            Timers = { contents.ReplacesTimers ? [] : contents.Timers },
+            Awaited = { contents.Awaited },
+            Sent = { contents.Sent },
+        };
+        if (contents.HasIsOfThisCluster)
+        {
+            head.IsOfThisCluster = contents.IsOfThisCluster;
+        }
+
+        return head;
+    }
 
     /// <summary>Puts into the <see cref="Head"/> what fits. Returns false if the rest needs <see cref="StageAsync"/>.</summary>
     public bool TryFillHead()

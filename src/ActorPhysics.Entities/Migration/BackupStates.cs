@@ -10,7 +10,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Migration;
 
 /// <summary>An entity in a backup.</summary>
-/// <param name="Row">With its key. Its version is 0 if the entity was deleted, and only messages of it were left.</param>
+/// <param name="Row">With its key. Its version is 0 if the entity was deleted, and only work of it was under way.</param>
 /// <param name="Contents">Its maps, lists and timers, and the requests whose answers it waits for.</param>
 /// <param name="AwaitsAnswer">Whether an answer, or a message to itself, was on its way or given up that the contents lack.</param>
 /// <param name="Clock">See <see cref="UndoneReceipts.ClockOfState"/>.</param>
@@ -154,29 +154,25 @@ internal sealed class BackupStates
             contents.Collections.Add(new CollectionEdits { Name = stored.Name, IsList = stored.IsList, Items = { items } });
         }
 
+        return ReadWork(tables, row, letters, contents);
+    }
+
+    private BackupEntity ReadWork(EntityTables tables, EntityRow row, ExportedLetters letters, PutBack contents)
+    {
         bool awaitsAnswer = tables.Queues.Rows.Count > 0 && !ExportedRequests.TryReadAll(tables, row.Key, _headStarts, contents);
+        ulong nowMs = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        EntityCall[] lost = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, row.Key, _headStarts, contents, nowMs);
         return new BackupEntity(row, contents, awaitsAnswer || letters.HasOwn(row.Key), UndoneReceipts.ClockOfState(tables, row.Key.Span))
         {
-            LostMessages = ReadSent(tables, row.Key, letters, contents),
+            LostMessages = [.. lost, .. letters.ReadAll(row.Key, _headStarts, contents)],
         };
     }
 
-    /// <summary>Null if none of its messages to others is left.</summary>
+    /// <summary>Null if it has nothing under way that a put-back would repeat.</summary>
     private BackupEntity? ReadDeleted(EntityTables tables, ByteString key, ExportedLetters letters)
     {
-        var contents = new PutBack();
-        EntityCall[] lost = ReadSent(tables, key, letters, contents);
-        return contents.Sent.Count + lost.Length == 0
-            ? null
-            : new BackupEntity(new EntityRow { Key = key }, contents, AwaitsAnswer: false, Clock: 0) { LostMessages = lost };
-    }
-
-    /// <summary>Returns the messages that do not go into the contents.</summary>
-    private EntityCall[] ReadSent(EntityTables tables, ByteString key, ExportedLetters letters, PutBack contents)
-    {
-        ulong nowMs = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        EntityCall[] lost = tables.Queues.Rows.Count == 0 ? [] : ExportedMessages.ReadAll(tables, key, _headStarts, contents, nowMs);
-        return [.. lost, .. letters.ReadAll(key, _headStarts, contents)];
+        BackupEntity entity = ReadWork(tables, new EntityRow { Key = key }, letters, new PutBack());
+        return entity is { Contents: { Sent.Count: 0, Awaited.Count: 0 }, LostMessages: [], AwaitsAnswer: false } ? null : entity;
     }
 
     private void ReadRows(EntityMachine machine, Action<BackupEntity> onEntity)
@@ -191,7 +187,7 @@ internal sealed class BackupStates
         }
 
         IEnumerable<ByteString> deleted = ExportedMessages.FindDeletedSenders(machine.Tables, _prefix)
-            .Union(letters.Senders.Where(key => machine.Tables.Rows.ReadHead(key.Span).Version == 0));
+            .Union(letters.Owners.Where(key => machine.Tables.Rows.ReadHead(key.Span).Version == 0));
         foreach (ByteString key in deleted.Where(key => IsWanted(EntityKeys.Row(key.Span))))
         {
             if (ReadDeleted(machine.Tables, key, letters) is { } sender)

@@ -101,11 +101,15 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
     {
         StepSignal signal = StepSignal.In(end);
         StepSignal requeued = signal with { Nonce = item.Nonce, PutBacks = context.Source.Restores.PutBacks };
-        if (requeued.PutBacks == 0 || requeued == signal)
+        bool hasPassed = requeued == signal;
+
+        // The child's result may be ahead with a former nonce, and then goes round again. The news that the child is gone must stay behind it.
+        if (requeued.PutBacks == 0 || (hasPassed && (signal.IsSecondPass || !ChildRole.IsGone(end.Answer))))
         {
             return false;
         }
 
+        requeued = requeued with { IsSecondPass = hasPassed };
         sends.AddAsNew(new Send { Entity = sends.Self, Message = requeued.ToMessage(StepSignal.Ended, end.Context, end.Answer) });
         return true;
     }

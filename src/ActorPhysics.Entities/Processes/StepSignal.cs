@@ -11,6 +11,7 @@ namespace ActorPhysics.Entities.Processes;
 /// <param name="Awaited">The tags of the requests that a put-back has brought along.</param>
 /// <param name="HasGivenId">In a start: the step has named the child, so other starts may have had the same id.</param>
 /// <param name="PutBacks">In an end that the parent has sent to itself: how often it had been put back. The nonce is then that of the item.</param>
+/// <param name="IsSecondPass">In such an end: it has been through the parent's lane once with that nonce.</param>
 internal sealed record StepSignal(
     ulong Tag = 0,
     string? Parent = null,
@@ -18,7 +19,8 @@ internal sealed record StepSignal(
     bool IsRepeat = false,
     ulong[]? Awaited = null,
     bool HasGivenId = false,
-    uint PutBacks = 0)
+    uint PutBacks = 0,
+    bool IsSecondPass = false)
 {
     // To a child. The start is a question, whose one part is the request.
     public const string Start = StepItems.StartMessage;

@@ -97,7 +97,7 @@ internal static class RepeatedWork
     }
 
     private static bool IsOfImport(PutBack back) =>
-        back.ForgetsSince != 0 || back.IsOfThisCluster || back.Sent.Any(static work => work.Send.WantsAnswer)
+        back.ForgetsSince != 0 || back.HasIsOfThisCluster || back.Sent.Any(static work => work.Send.WantsAnswer)
         || back.Awaited.Concat(back.Sent).Any(static work => work is { Parts.Count: > 0 } or { ClosedReceipts: not 0 } or { HasDeadReason: true });
 
     private static bool HasFirstRun(Outcome outcome) =>

@@ -120,7 +120,7 @@ internal static class HeldCalls
     /// <summary>When a message that a put-back repeats may first have reached another entity; 0 for other work.</summary>
     public static ulong FirstTimeOf(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
         item is { Queue: OwedQueues.Messages, FirstRun: { } first, Call.Message.Name: not ['$', ..] }
-        && !entity.SequenceEqual(item.Call.Key.Span) && PutBacksFeature.MayRepeatMessages(tables, entity)
+        && !entity.SequenceEqual(item.Call.Key.Span) && PutBacksFeature.WasPutBack(tables, entity)
             ? first.From
             : 0;
 
@@ -155,7 +155,7 @@ internal static class HeldCalls
 
     private static bool LeavesPutBack(EntityTables tables, int machineVersion, ReadOnlySpan<byte> entity, OwedItem message) =>
         machineVersion >= EntityRequests.PutBackMarksVersion && !entity.SequenceEqual(message.Call.Key.Span)
-        && PutBacksFeature.MayRepeatMessages(tables, entity);
+        && PutBacksFeature.WasPutBack(tables, entity);
 
     /// <summary>
     /// How long ago a message that a put-back repeats may first have been sent; 0 for other work. An exported question knows its time, and the

@@ -40,7 +40,7 @@ internal sealed class ExportedLetters
         }
     }
 
-    public IEnumerable<ByteString> Senders => _keysBySender.Keys;
+    public IEnumerable<ByteString> Owners => _keysBySender.Keys.Union(_withOwn);
 
     /// <param name="item">Of a line's sent messages.</param>
     public static void PutBack(in EntityWrite write, OwedItem item, string reason)

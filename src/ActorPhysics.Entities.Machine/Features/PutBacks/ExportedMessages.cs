@@ -14,7 +14,7 @@ internal static class ExportedMessages
     /// <param name="nowMs">A receiver may have forgotten a message that is a day older.</param>
     public static EntityCall[] ReadAll(EntityTables tables, ByteString entity, ExportedHeadStarts headStarts, PutBack contents, ulong nowMs)
     {
-        // The line of a deleted entity awaits nothing, so its questions count as messages.
+        // The receivers of an erased entity are only named.
         bool isDeleted = tables.Rows.ReadHead(entity.Span).Version == 0;
         List<EntityCall> missing = [];
         int bytes = contents.Awaited.Sum(static work => work.CalculateSize());
@@ -53,10 +53,13 @@ internal static class ExportedMessages
         }
     }
 
-    /// <param name="hasLivedHere">Whether the entity shows by itself that the backup is of this cluster.</param>
-    public static void PutBack(in EntityWrite write, PutBack line, bool hasLivedHere)
+    public static void PutBack(in EntityWrite write, IList<AwaitedWork> sent, bool mustHold)
     {
-        IList<AwaitedWork> sent = line.Sent;
+        // An import that runs again finds those of its first run.
+        IEnumerable<OwedItem> pending = mustHold && sent.Count > 0 && write.Context.MachineVersion >= EntityRequests.KeptRepeatsVersion
+            ? OwedListing.ReadPendingOf(write.Tables, write.Key).Take(UndoneMessages.MaxExamined)
+            : [];
+        HashSet<ByteString> held = [.. pending.Where(static item => !item.HeldAs.IsEmpty).Select(static item => item.Id)];
 
         // An entity that a restore has erased has kept the very messages of that backup.
         bool isRevived = sent.Count > 0 && write.Commit.ExpectedVersion == 0 && Tombstones.Find(write.Tables, write.Entity) is { IsRepeated: true };
@@ -68,12 +71,10 @@ internal static class ExportedMessages
             {
                 ExportedLetters.PutBack(write, item, work.DeadReason);
             }
-            else if (item.Id == work.Id)
+            else if (item.Id == work.Id && !held.Contains(item.Id))
             {
                 item.IsAnswered = work.Send.WantsAnswer;
-
-                // In another cluster, a receiver has no receipt for a message that its state has had.
-                HeldCalls.RaiseDoubt(item, hasLivedHere || line.IsOfThisCluster ? KeyDoubt.None : KeyDoubt.Order);
+                HeldCalls.RaiseDoubt(item, mustHold ? KeyDoubt.Order : KeyDoubt.None);
                 write.Tables.Lanes.Add(write.Context, write.Entity, item);
             }
         }
@@ -82,6 +83,6 @@ internal static class ExportedMessages
     /// <summary>A child's end counts too, since the child may be gone when its parent asks again.</summary>
     private static bool IsToOther(EntityTables tables, ByteString entity, OwedItem item, bool isDeleted) =>
         item is { IsUndone: false, UnsentSince: 0 }
-        && (isDeleted || (item is { Call.AnswerToken: 0 } or { IsAnswered: true } && ErasedWork.MarkOf(tables, entity.Span, item) == 0))
+        && (ErasedWork.MarkOf(tables, entity.Span, item) == 0 ? item is { Call.AnswerToken: 0 } or { IsAnswered: true } : isDeleted)
         && (UnsentMessages.IsToOther(entity.Span, item) || (item.Call.Message?.Name == StepItems.EndedMessage && item.Call.Key != entity));
 }

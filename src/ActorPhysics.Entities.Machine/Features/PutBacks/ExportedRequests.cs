@@ -132,6 +132,10 @@ internal static class ExportedRequests
             item.Since = work.Since;
             item.ClosedReceipts = work.ClosedReceipts;
             item.SentAt = Math.Min(work.FirstRun?.From ?? work.Since, work.Since);
+            if (UnsentMessages.IsToOther(write.Entity, item) && PutBacksFeature.Find(write.Tables, write.Entity) is { IsFromElsewhere: true })
+            {
+                HeldCalls.RaiseDoubt(item, KeyDoubt.Order);
+            }
         }
 
         return item;

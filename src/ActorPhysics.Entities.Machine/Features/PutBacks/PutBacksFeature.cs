@@ -19,9 +19,7 @@ internal sealed class PutBacksFeature : Feature
 
     public static uint CountOf(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.Count ?? 0;
 
-    /// <summary>Whether an import has had it repeat work, also if it had been deleted by the time of the backup.</summary>
-    public static bool MayRepeatMessages(EntityTables tables, ReadOnlySpan<byte> entity) =>
-        Find(tables, entity) is { Count: > 0 } or { HasResent: true };
+    public static bool WasPutBack(EntityTables tables, ReadOnlySpan<byte> entity) => CountOf(tables, entity) > 0;
 
     /// <summary>When an import last brought a line from a backup for the entity, also one that changed nothing; 0 if none has.</summary>
     public static ulong ImportedAt(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.ImportedAt ?? 0;
@@ -123,12 +121,8 @@ internal sealed class PutBacksFeature : Feature
             Begin(write.Tables, write.Entity, row, back.Token);
         }
 
-        row.Count++;
         row.PeriodDoubt = null;
-        WorkUnderWay.Undo(write, back, row, hasStagedTimers);
-        Save(write.Tables, write.Entity, row);
-        ExportedMessages.PutBack(write, back, hasLivedHere: write.Commit.ExpectedVersion != 0);
-        ExportedRequests.PutBack(write, row, back);
+        RepeatWork(write, row, back, hasStagedTimers, hasLivedHere: write.Commit.ExpectedVersion != 0);
     }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
@@ -139,13 +133,12 @@ internal sealed class PutBacksFeature : Feature
         {
             PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();
             row.ImportedAt = write.Context.Time.UnixMilliseconds;
-            row.HasResent |= outcome.Resends is not null;
             Save(write.Tables, write.Entity, row);
         }
 
         if (outcome.Resends is { } line)
         {
-            ExportedMessages.PutBack(write, line, hasLivedHere: false);
+            RepeatWork(write, Find(write.Tables, write.Entity) ?? new PutBackRow(), line, hasStagedTimers: false, hasLivedHere: false);
         }
     }
 
@@ -168,6 +161,23 @@ internal sealed class PutBacksFeature : Feature
     {
         tables.ChangeCatalog().HasPutBacks = true;
         tables.Put(KeyOf(entity), row);
+    }
+
+    /// <param name="hasLivedHere">Whether the entity suggests by itself that the backup is of this cluster.</param>
+    private static void RepeatWork(in EntityWrite write, PutBackRow row, PutBack back, bool hasStagedTimers, bool hasLivedHere)
+    {
+        // In another cluster, a receiver has no receipt for a message that its state has had.
+        bool mayLackReceipts = !back.IsOfThisCluster && (!hasLivedHere || row.IsFromElsewhere);
+        if (back.HasIsOfThisCluster)
+        {
+            row.IsFromElsewhere = mayLackReceipts && Tombstones.Find(write.Tables, write.Entity) is null;
+        }
+
+        row.Count++;
+        WorkUnderWay.Undo(write, back, row, hasStagedTimers);
+        Save(write.Tables, write.Entity, row);
+        ExportedMessages.PutBack(write, back.Sent, mayLackReceipts);
+        ExportedRequests.PutBack(write, row, back);
     }
 
     /// <summary>

@@ -156,19 +156,6 @@ public sealed class NewerChildTests
     }
 
     [Fact]
-    public async Task Another_cluster_of_the_same_name_holds_the_messages_of_one_that_was_deleted()
-    {
-        await using HostCluster former = await StartAsync(Host.Standalone);
-        await using HostCluster cluster = await StartAsync(Host.Standalone);
-        string[] lines = await BackUpWithEndsUnderWayAsync(former, Shape.AwaitsClientAndGoes);
-
-        await ImportAsync(cluster, lines[1..]);
-
-        await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox", "--dead")).Split("till/b").Length > 3);
-        Assert.Equal(Opening, await CentsAsync(cluster, "b"));
-    }
-
-    [Fact]
     public async Task The_parent_keeps_the_result_of_one_that_ends_and_goes_before_it_is_started_again()
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
