@@ -17,8 +17,8 @@ internal sealed class ChildPutBack(EntityRepairer repairer, Action<EntityLine, b
     public async Task<bool> RunAsync(NewerChildren children, bool hasPause, CancellationToken cancellation)
     {
         (NewerChild[] involved, NewerChild[] outside) = await children.FindAsync(cancellation);
-        Report(outside, "have reached only entities outside this import. They report their first results, or a failure if they are gone. If you "
-            + "put those entities back too, import them in one file with the parents.");
+        Report(outside, "have reached no entity of this import. They report their first results, or a failure in doubt if they are gone. If you "
+            + "put back entities that they have reached, import those in one file with the parents.");
         if (!hasPause)
         {
             Report(involved, "have reached entities of this import, which lose that work. Run it again without --keep-timers-running, so that "

@@ -34,7 +34,7 @@ internal sealed class NewerChildren(EntityCaller caller)
         }
     }
 
-    /// <summary>Those that have reached an entity of the import, also through each other, and those that have reached only other entities.</summary>
+    /// <summary>Those that have reached an entity of the import, also through each other, and the others.</summary>
     /// <exception cref="RequestException">A shard did not answer.</exception>
     public async Task<(NewerChild[] Involved, NewerChild[] Outside)> FindAsync(CancellationToken cancellation)
     {
@@ -56,7 +56,7 @@ internal sealed class NewerChildren(EntityCaller caller)
 
         HashSet<ulong> involved = FindInvolved(children);
         ILookup<bool, NewerChild> sorted = children.ToLookup(each => involved.Contains(each.Key), static each => each.Value);
-        return ([.. sorted[true]], [.. sorted[false].Where(child => !child.Receivers.All(children.ContainsKey))]);
+        return ([.. sorted[true]], [.. sorted[false]]);
 
         void AddStarts(IEnumerable<StepTarget> targets, ulong asOf)
         {

@@ -36,7 +36,7 @@ public sealed class ChildTests
         CliResult import = await cluster.RunAsync("entities", "import", lines, "--force");
 
         Assert.Equal((0, true), (import.ExitCode, import.Output.Contains("1 changed", StringComparison.Ordinal)));
-        Assert.DoesNotContain("child processes", import.Errors, StringComparison.Ordinal);
+        Assert.Equal(hasChildren, import.Errors.Contains("reached no entity of this import", StringComparison.Ordinal));
         Assert.Equal("012345", await ClipsAsync(cluster));
         Assert.Equal((6, 6), (_calls.Distinct().Count(), _calls.DistinctBy(each => each.Key, StringComparer.Ordinal).Count()));
     }

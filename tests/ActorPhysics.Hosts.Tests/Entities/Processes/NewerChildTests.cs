@@ -93,7 +93,7 @@ public sealed class NewerChildTests
         string[] lines = await BackUpAsync(cluster, Shape.Plain);
         await SettleAsync(cluster);
 
-        Assert.Contains("only entities outside this import", (await ImportAsync(cluster, lines[..1])).Errors);
+        Assert.Contains("reached no entity of this import", (await ImportAsync(cluster, lines[..1])).Errors);
         await SettleAsync(cluster);
         Assert.Contains("would be put back", (await ImportAsync(cluster, lines, "--dry-run")).Errors);
         Assert.Contains("which lose that work", (await ImportAsync(cluster, lines, "--keep-timers-running")).Errors);
