@@ -75,13 +75,15 @@ public sealed class NewerChildTests
     public async Task A_start_that_was_under_way_at_the_backup_runs_its_child_again()
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
-        await cluster.SucceedsAsync("outbox", "pause", "--all");
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
         await OpenAsync(cluster, Shape.Plain);
+        await cluster.SucceedsAsync("entities", "pause", "payroll", "may");
         await cluster.EntitiesOf(1).Get("payroll", "may").AskAsync(new PayNow());
-        string[] lines = await ExportAsync(cluster, thenResume: "--all");
+        string[] lines = await ExportAsync(cluster, thenResume: "--timers");
+        await cluster.SucceedsAsync("entities", "resume", "payroll", "may");
         await SettleAsync(cluster);
 
-        await ImportAsync(cluster, lines);
+        Assert.Contains("3 child processes", (await ImportAsync(cluster, lines)).Errors);
 
         Assert.Equal((Opening - Paid, Opening + Paid), await SettleAsync(cluster));
     }
