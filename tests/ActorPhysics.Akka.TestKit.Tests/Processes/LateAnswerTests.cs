@@ -21,8 +21,8 @@ public sealed class LateAnswerTests
     [Fact]
     public async Task Without_a_handler_there_is_one_answer_and_a_warning()
     {
-        Assert.Equal(["timed out"], await HeardAsync<Asker>(new Inquire("slow", AsksAll: false)));
-        await Eventually.HoldsAsync(() => Task.FromResult(_warnings.With("LateAnswer<Rate>").Length == 1));
+        Assert.Equal(["timed out"], await HeardAsync<Asker>(new Inquire("slow", AsksAll: false), warning: "LateAnswer<Rate>"));
+        Assert.Single(_warnings.With("LateAnswer<Rate>"));
     }
 
     [Fact]
@@ -35,7 +35,8 @@ public sealed class LateAnswerTests
         Assert.Equal(["slow: good"], asker.State!.Lines);
     }
 
-    private async Task<List<string>> HeardAsync<TAsker>(Inquire inquiry)
+    /// <param name="warning">Is awaited before the host stops, since an actor writes the log.</param>
+    private async Task<List<string>> HeardAsync<TAsker>(Inquire inquiry, string? warning = null)
         where TAsker : Asker
     {
         var outages = new Outages { Names = [inquiry.Agency] };
@@ -47,6 +48,7 @@ public sealed class LateAnswerTests
         await app.AdvanceAsync(2 * Minute, allowFailures: true);
         outages.Names = [];
         await app.AdvanceAsync(Minute);
+        await Eventually.HoldsAsync(() => Task.FromResult(warning is null || _warnings.With(warning).Length > 0));
         return (await app.Entities.States<Heard>("asker").GetAsync("a"))!.Lines;
     }
 
