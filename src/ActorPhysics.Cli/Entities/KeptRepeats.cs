@@ -3,7 +3,6 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
@@ -43,7 +42,7 @@ internal sealed class KeptRepeats(EntityCaller caller)
             IReadOnlyList<ShardAnswer> shards = await caller.ScanAsync(query, ReadLevel.Strong, Timeout, cancellation);
             return [.. shards.Select(each => RepeatsPage.Parser.ParseFrom(each.Reply.Result.Span))];
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest)
+        catch (RequestRefusedException refusal) when (UnknownQueries.Explain(refusal))
         {
             // Release 0.5.0 leads a shard.
             return [];

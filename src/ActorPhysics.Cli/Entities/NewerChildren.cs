@@ -3,7 +3,6 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
@@ -112,7 +111,7 @@ internal sealed class NewerChildren(EntityCaller caller)
             }
             while (!from.IsEmpty);
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest)
+        catch (RequestRefusedException refusal) when (UnknownQueries.Explain(refusal))
         {
             // Release 0.5.0 leads the shard, and its processes have no children.
         }

@@ -7,7 +7,6 @@ using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Jobs;
@@ -61,7 +60,7 @@ internal sealed class UnsettledEntities(EntityCaller caller, EntityType type)
                 .ReadShardsAsync(KeyRange.All, request, ReadLevel.Strong, HandlerRun.Limit, CancellationToken.None).ConfigureAwait(false);
             return [.. shards.Select(each => UnsettledPage.Parser.ParseFrom(each.Reply.Result.Span))];
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest)
+        catch (RequestRefusedException refusal) when (UnknownQueries.Explain(refusal))
         {
             // Release 0.5.0 leads a shard, and its restores leave no notes.
             return [];
