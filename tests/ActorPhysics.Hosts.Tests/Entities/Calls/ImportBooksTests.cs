@@ -101,6 +101,24 @@ public sealed class ImportBooksTests
     }
 
     [Fact]
+    public async Task An_entity_that_equals_its_line_is_put_back_if_it_awaits_an_answer()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        await BackUpAndPayAsync(cluster, payment: null);
+        string backup = Path.Combine(cluster.Folder, "asking.backup");
+        await cluster.SucceedsAsync("entities", "pause", "purse", "a");
+        await cluster.EntitiesOf(1).Get("purse", "a").AskAsync(new Pay("b", Way.Question));
+        await cluster.SucceedsAsync("backup", backup);
+
+        CliResult import = await ImportAsync(cluster, await cluster.SucceedsAsync("entities", "export", "purse", "--backup", backup));
+        await cluster.SucceedsAsync("entities", "resume", "purse", "a");
+
+        Assert.Contains("1 changed, 3 unchanged", import.Output);
+        Assert.Equal((Opening - Amount, Opening + Amount), await SettleAsync(cluster));
+        Assert.Equal(1, (await ReadAsync(cluster, "a")).Answers);
+    }
+
+    [Fact]
     public async Task A_transfer_from_outside_the_file_arrives_once_the_import_has_ended()
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
