@@ -363,7 +363,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
             while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
             {
-                if (!MayGoOnWithRun(next, tables, row))
+                if (!MayGoOnWithRun(next, tables, row, replica.Outbox.Paused))
                 {
                     break;
                 }
@@ -417,9 +417,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             && !next.IsEarlyAnswer
             && (next.Origin.Receipt.IsEmpty || !batch.Exists(each => each.Origin.Receipt == next.Origin.Receipt)));
 
-    /// <summary>A run gets its replies in order, so one from a receipt must wait for those of the batch.</summary>
-    private bool MayGoOnWithRun(PendingCall call, EntityTables tables, EntityRow row) =>
-        call.Run is not { } run || (!run.IsOver && (run.IsNext(call) || Receipts.FirstReply(tables, key.Span, row, call.Origin, out _) is null));
+    /// <summary>A run gets its replies in order, so one that needs no handler must wait for those of the batch.</summary>
+    private bool MayGoOnWithRun(PendingCall call, EntityTables tables, EntityRow row, PausedQueues paused) =>
+        call.Run is not { } run || (!run.IsOver && (run.IsNext(call) || NeedsHandler(call, tables, row, paused)));
+
+    private bool NeedsHandler(PendingCall call, EntityTables tables, EntityRow row, PausedQueues paused) =>
+        Receipts.FirstReply(tables, key.Span, row, call.Origin, out _) is null && ImportHold.FindReply(tables, paused, call.Call) is null;
 
     /// <summary>A receipt is committed, and a horizon only rises, so even a stale replica may answer from them.</summary>
     private bool TryAnswerAtOnce(PendingCall call, EntityTables tables, EntityRow row, bool isCrowded, PausedQueues paused)

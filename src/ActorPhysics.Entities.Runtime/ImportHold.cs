@@ -11,14 +11,22 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal static class ImportHold
 {
+    private const string MayBeHad = "A restore repeats it, and its receiver's state is from a later backup, which may have had it. Drop it if "
+        + "so, or else requeue it with --force.";
+
     /// <summary>Whether a message has to wait for its sender's sake.</summary>
     public static bool Delays(ShardView view, Attempt message) =>
         message.Item.Queue == OwedQueues.Messages && !message.Owner.SequenceEqual(message.Item.Call.Key.Span)
         && ImportMarks.HoldMessages(view.Paused) && WasImported(view.Tables, message.Owner);
 
-    /// <summary>What another entity's message gets in place of being handled; null if it may be handled now.</summary>
+    /// <summary>What a message without a receipt gets in place of being handled; null if it may be handled now.</summary>
     public static CallReply? FindReply(EntityTables tables, PausedQueues paused, EntityCall call)
     {
+        if (LostReceipts.MayHaveHad(tables, call.Key.Span, call.Queued?.FirstSentAt ?? 0))
+        {
+            return new CallReply { Kind = ReplyKind.TooOld, Reason = MayBeHad };
+        }
+
         if (call.Queued is not { Number: 0 } queued)
         {
             return null;

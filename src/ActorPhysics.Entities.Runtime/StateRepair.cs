@@ -138,8 +138,8 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         if (version != 0 && Repair.PutBack is { Awaited.Count: > 0 })
         {
             throw new RefusedException(
-                "It had been deleted, and exists again. Its present state would get the answers that it awaited then. Delete it first, or "
-                + "remove 'awaited' from its line.");
+                "It had been deleted at the time of the backup, and exists here. Its present state would get the answers that it awaited "
+                + "then. Delete it first, or remove 'awaited' from its line.");
         }
 
         if (marks.Erasure is { } erasure && erasure.Time > Repair.AsOf && !Repair.RestoresErased)

@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -24,6 +25,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private TimerPause? _pause;
     private HashSet<ulong>? _clusterMarks;
     private long _foreignLines;
+    private long _legacyLines;
     private bool _putsBackSeveral;
     private bool _hasCheckedVersions;
     private bool _hasWarnedOfPause;
@@ -53,6 +55,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             await WarnOfOutdatedShardsAsync(cancellation);
         }
 
+        _legacyLines += !isOnlyLine && RepeatingLines.Repeats(line.Contents) && ImportedWork.IsOfLegacyShard(line.Contents) ? 1 : 0;
         if (line.Cluster != 0)
         {
             _clusterMarks ??= await ClusterMarks.ReadAsync(Caller.Client, cancellation);
@@ -97,8 +100,15 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         if (_foreignLines > 0)
         {
             await Console.Error.WriteLineAsync(
-                $"{_foreignLines} lines with messages or questions under way may be of another cluster, or from before a restore. Those of "
-                + "entities that did not exist here are held, since their receivers' states may have had them. See 'actorphysics outbox --dead'.");
+                $"{_foreignLines} lines with messages or questions under way may be of another cluster, or from before a restore. Such "
+                + "messages are held where their receivers' states may have had them. See 'actorphysics outbox --dead'.");
+        }
+
+        if (_legacyLines > 0)
+        {
+            await Console.Error.WriteLineAsync(
+                $"{_legacyLines} lines that repeat a timer or message are from release 0.5.0. An entity ignores the repeat of a message that it "
+                + "had handled before the last node was upgraded, although it is put back. Correct the states that such messages have reached.");
         }
 
         bool hasAllChildren = await new ChildPutBack(repairer, NoteApplied).RunAsync(_children, _putsBackSeveral, cancellation);

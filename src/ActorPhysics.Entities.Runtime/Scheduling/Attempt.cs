@@ -87,6 +87,9 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     /// <inheritdoc cref="HeadStart"/>
     public ulong HeadStartMs { get; } = HeadStart.Of(view.Tables, row.Head, view.Time);
 
+    /// <inheritdoc cref="LostReceipts.FirstTimeOf"/>
+    public ulong FirstSentAt { get; } = LostReceipts.FirstTimeOf(view.Tables, row.Head, view.Time);
+
     /// <summary>Whether it began during an <see cref="ImportHold"/>.</summary>
     public bool IsFromHold => ImportMarks.HoldMessages(view.Paused);
 

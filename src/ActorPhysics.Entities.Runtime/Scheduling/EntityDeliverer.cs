@@ -103,7 +103,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             case ReplyKind.TooOld when attempt.IsFirst || StepItems.IsReturnedStart(item.Call.Message):
                 return SentAt(AttemptResult.Postponed(), reply.Time);
             case ReplyKind.TooOld:
-                return GiveUpInDoubt(item, InDoubt);
+                return GiveUpInDoubt(item, reply.Reason.Length > 0 ? reply.Reason : InDoubt);
             default:
                 // The receiver had no receipt when this attempt began, by whichever clock.
                 ulong began = attempt.BeganAt.MillisecondsSince(new LogTime(2 * ClockSkew.MaxMs));
@@ -182,12 +182,19 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             AnswerToken = item.Call.AnswerToken,
             Origin = attempt.ToOrigin(),
             Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
-                ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure, OutlastsErasure = item.OutlastsErasure }
+                ? new Queued
+                {
+                    Number = item.Number,
+                    AfterErasure = item.AfterErasure,
+                    OutlastsErasure = item.OutlastsErasure,
+                    FirstSentAt = attempt.FirstSentAt,
+                }
                 : new Queued
                 {
                     Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since,
                     UnsentSince = item.UnsentSince,
                     IsFromHold = attempt.IsFromHold,
+                    FirstSentAt = attempt.FirstSentAt,
                 },
         };
         call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;
@@ -246,11 +253,12 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         {
             return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
         }
-        catch (RequestRefusedException refusal)
-            when (refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is { UnsentSince: not 0 } or { IsFromHold: true })
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest
+            && call.Queued is not (null or { UnsentSince: 0, IsFromHold: false, FirstSentAt: 0 }))
         {
             // The receiver's shard has noted no import.
-            return await SendAsync(new EntityCall(call) { Queued = new Queued { Since = call.Queued.Since } }, timeout).ConfigureAwait(false);
+            var unmarked = new Queued(call.Queued) { UnsentSince = 0, IsFromHold = false, FirstSentAt = 0 };
+            return await SendAsync(new EntityCall(call) { Queued = unmarked }, timeout).ConfigureAwait(false);
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Origin.FirstRun is not null)
         {

@@ -12,6 +12,10 @@ internal static class ImportedWork
         line.Timers.Any(timer => ExportedHeadStarts.IsOfUpgradedShard(timer.HeadStartMs))
         || line.Awaited.Any(work => ExportedHeadStarts.IsOfUpgradedShard(work.Send.HeadStartMs));
 
+    /// <summary>Call for a line with timers or work under way. Any other has no mark.</summary>
+    public static bool IsOfLegacyShard(PutBack line) =>
+        !IsOfUpgradedShard(line) && !line.Sent.Any(work => ExportedHeadStarts.IsOfUpgradedShard(work.Send.HeadStartMs));
+
     /// <summary>Whether all answers that the line waits for are yet to come. A faulty build may have ignored one, and changed no state.</summary>
     public static bool IsStillAwaited(PutBack line, ByteString entity, EntityDetails present) =>
         line.Awaited.Select(work => ExportedRequests.AnswerIdOf(work, entity)).ToHashSet()

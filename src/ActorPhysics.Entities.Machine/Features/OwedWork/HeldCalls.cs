@@ -28,6 +28,9 @@ internal static class HeldCalls
     private const string ReasonOfOrderOrClock = "Held: it repeats one of several requests without IHasSubject, depends on Now, or follows from work "
         + "in doubt. Its key may be wrong. Drop it, or requeue it with --force.";
 
+    private const string ReasonOfOtherHistory = "Held: it was under way in a backup of another cluster, or from before a restore. Drop it if its "
+        + "receiver's state has had it, or else requeue it with --force.";
+
     public static bool IsLetter(DeadRow dead) => dead is { IsInDoubt: true, Item.HeldAs.IsEmpty: false };
 
     /// <summary>Has an item of an entity that was put back held, unless the doubt is none.</summary>
@@ -62,7 +65,9 @@ internal static class HeldCalls
             IsUnordered = call.IsUnordered,
             HeadStartMs = context.MachineVersion >= EntityRequests.PutBackMarksVersion ? call.HeadStartMs & HeadStart.PutBackMark : 0,
         };
-        string reason = FindReasonOfSkip(tables, context, entity, call) ?? ReasonOf(call, context.MachineVersion);
+        string reason = IsOfOtherHistory(tables, context, entity, call)
+            ? ReasonOfOtherHistory
+            : FindReasonOfSkip(tables, context, entity, call) ?? ReasonOf(call, context.MachineVersion);
         var hold = new Settlement { Reason = DeadLetters.Describe(call, reason), IsInDoubt = true };
         DeadLetters.Add(tables, entity, letter, hold, context.Time);
     }
@@ -141,6 +146,11 @@ internal static class HeldCalls
         // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
         return isInDoubt && (machineVersion >= EntityRequests.LongCallsVersion || !item.HeldAs.IsEmpty);
     }
+
+    /// <summary>Only the messages of a line are older than the commit that queues them.</summary>
+    private static bool IsOfOtherHistory(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item) =>
+        item.Queue == OwedQueues.Messages && item.Since < context.Time.UnixMilliseconds
+        && PutBacksFeature.Find(tables, entity) is { IsFromElsewhere: true };
 
     private static string? FindReasonOfSkip(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {

@@ -133,6 +133,7 @@ internal sealed class PutBacksFeature : Feature
         {
             PutBackRow row = Find(write.Tables, write.Entity) ?? new PutBackRow();
             row.ImportedAt = write.Context.Time.UnixMilliseconds;
+            LostReceipts.NoteImport(write.Tables, write.Entity, row, outcome.StateClock);
             Save(write.Tables, write.Entity, row);
         }
 
@@ -166,8 +167,9 @@ internal sealed class PutBacksFeature : Feature
     /// <param name="hasLivedHere">Whether the entity suggests by itself that the backup is of this cluster.</param>
     private static void RepeatWork(in EntityWrite write, PutBackRow row, PutBack back, bool hasStagedTimers, bool hasLivedHere)
     {
-        // In another cluster, a receiver has no receipt for a message that its state has had.
-        bool mayLackReceipts = !back.IsOfThisCluster && (!hasLivedHere || row.IsFromElsewhere);
+        // In another cluster, or after a restore, a receiver may have no receipt for a message that its state has had.
+        bool mayBeDiscarded = back.HasIsOfThisCluster && write.Tables.Catalog.RestoredClock != 0;
+        bool mayLackReceipts = !back.IsOfThisCluster && (!hasLivedHere || row.IsFromElsewhere || mayBeDiscarded);
         if (back.HasIsOfThisCluster)
         {
             row.IsFromElsewhere = mayLackReceipts && Tombstones.Find(write.Tables, write.Entity) is null;

@@ -2,6 +2,8 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Calls;
 
@@ -48,7 +50,30 @@ public sealed class DeletedSenderTests
 
         CliResult import = await cluster.RunAsync("entities", "import", file, "--force");
 
-        Assert.Equal((1, true), (import.ExitCode, import.Errors.Contains("voucher/v: It had been deleted, and exists again")));
+        Assert.Equal((1, true), (import.ExitCode, import.Errors.Contains("voucher/v: It had been deleted at the time of the backup")));
+    }
+
+    [Fact]
+    public async Task An_import_warns_only_if_its_work_lacks_the_mark_of_an_upgraded_shard()
+    {
+        await using HostCluster cluster = await StartAsync(Host.Standalone);
+        string file = await BackUpAndRedeemAsync(cluster, Way.Messages);
+        CliResult marked = await cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
+
+        string[] lines = await File.ReadAllLinesAsync(file);
+        JsonNode voucher = JsonNode.Parse(lines[0])!;
+        foreach ((string name, JsonNode? row) in voucher["sent"]!.AsObject().ToArray())
+        {
+            AwaitedWork work = AwaitedWork.Parser.ParseFrom(Convert.FromBase64String((string)row!));
+            work.Send.HeadStartMs = 0;
+            voucher["sent"]![name] = Convert.ToBase64String(work.ToByteArray());
+        }
+
+        await File.WriteAllLinesAsync(file, [voucher.ToJsonString(), .. lines[1..]]);
+        CliResult unmarked = await cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
+
+        Assert.DoesNotContain("release 0.5.0", marked.Errors);
+        Assert.Contains("1 lines that repeat a timer or message are from release 0.5.0", unmarked.Errors);
     }
 
     [Theory]
