@@ -40,6 +40,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     /// <summary>Of such an entity too. See <see cref="UndoneReceipts.MayHaveHandledSince"/>.</summary>
     public bool HasHandledSinceBackup { get; init; }
 
+    /// <summary>Of such an entity too. See <see cref="LostReceipts.IsDiscarded"/>.</summary>
+    public bool IsLineOfDiscardedHistory { get; init; }
+
     /// <summary>Of such an entity too. See <see cref="UnsentMessages.MayHaveYounger"/>.</summary>
     public bool HasYoungerMessages { get; init; }
 
@@ -71,6 +74,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
             {
                 FiredSinceBackup = FiredTimers.FindSince(tables, entity, line, repair.AsOf),
                 HasHandledSinceBackup = repair.StateClock != 0 && UndoneReceipts.MayHaveHandledSince(tables, entity, repair.StateClock),
+                IsLineOfDiscardedHistory = LostReceipts.IsDiscarded(tables, entity, repair.StateClock),
                 HasYoungerMessages = UnsentMessages.MayHaveYounger(tables, batch[0].Call.Key, repair.AsOf),
             };
         }

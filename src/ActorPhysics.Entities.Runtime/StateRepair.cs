@@ -172,12 +172,13 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 
     /// <summary>
     /// Other entities may count a timer's firings, so one that has gone on is a difference unless its work may be done twice. So is a handled
-    /// message, whose repeat the entity may have to pass on, and one under way whose other half the import may undo.
+    /// message, whose repeat the entity may have to pass on, one under way whose other half the import may undo, and one that only
+    /// the line has had.
     /// </summary>
     private bool HasSameContents(ulong version)
     {
         if (Repair.PutBack is null or { Sent.Count: > 0 } || Repair.SameAtVersion != version || marks.HasHandledSinceBackup
-            || marks is { IsImportHeld: true, HasYoungerMessages: true })
+            || marks is { IsImportHeld: true, HasYoungerMessages: true } or { IsLineOfDiscardedHistory: true })
         {
             return Repair.PutBack is null;
         }

@@ -88,7 +88,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     public ulong HeadStartMs { get; } = HeadStart.Of(view.Tables, row.Head, view.Time);
 
     /// <inheritdoc cref="LostReceipts.FirstTimeOf"/>
-    public ulong FirstSentAt { get; } = LostReceipts.FirstTimeOf(view.Tables, row.Head, view.Time);
+    public ulong FirstSentAt { get; } = LostReceipts.FirstTimeOf(view.Tables, EntityKeys.EntityOf(lane.Span), row.Head, view.Time);
 
     /// <summary>Whether it began during an <see cref="ImportHold"/>.</summary>
     public bool IsFromHold => ImportMarks.HoldMessages(view.Paused);

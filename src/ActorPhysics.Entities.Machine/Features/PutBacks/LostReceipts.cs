@@ -17,17 +17,25 @@ internal static class LostReceipts
 
     public static void NoteImport(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, ulong stateClock)
     {
-        if (tables.Catalog.RestoredClock != 0 && stateClock > 1 && !IsOfThisHistory(tables, entity, row, stateClock))
+        if (IsDiscarded(tables, entity, stateClock))
         {
             row.LostThrough = Math.Max(row.LostThrough, stateClock >> StreamRequests.ClockCounterBits);
         }
     }
 
+    /// <summary>Whether the last message of a state with this clock may be one that a restore has discarded.</summary>
+    public static bool IsDiscarded(EntityTables tables, ReadOnlySpan<byte> entity, ulong stateClock)
+    {
+        ulong time = stateClock >> StreamRequests.ClockCounterBits;
+        bool mayHaveExpiredHere = time > tables.Catalog.RestoredAt + ClockSkew.MaxMs && time + Receipts.KeyLifetimeMs < tables.Horizon;
+        return tables.Catalog.RestoredClock != 0 && stateClock > 1 && !mayHaveExpiredHere && !IsOfThisHistory(tables, entity, stateClock);
+    }
+
     /// <summary>
-    /// When the former cluster may first have sent a message that a restore repeats. It is 0 for other work, for a message that an operator has
-    /// forced, and for those whose repeats a process recognizes by its own state.
+    /// When the former cluster may first have sent a message that a restore repeats, by any clock. It is 0 for other work, for a message that an
+    /// operator has forced, and for those whose repeats a process recognizes by its own state.
     /// </summary>
-    public static ulong FirstTimeOf(EntityTables tables, OwedItem item, LogTime now)
+    public static ulong FirstTimeOf(EntityTables tables, ReadOnlySpan<byte> sender, OwedItem item, LogTime now)
     {
         ulong headStart = HeadStart.Of(tables, item, now);
         ulong ageMs = HeadStart.IsOfPutBack(headStart) ? 0 : HeadStart.LengthOf(headStart);
@@ -36,16 +44,26 @@ internal static class LostReceipts
             return 0;
         }
 
-        ulong end = HeadStart.FormerEnd(tables, now);
-        return end > ageMs ? end - ageMs : 1;
+        ulong due = new LogTime(HeadStart.FormerEnd(tables, now)).MillisecondsSince(new LogTime(ageMs + ClockSkew.MaxMs));
+        return Math.Max(due, TimeOfLineBefore(tables, sender, item) + 1);
     }
 
     /// <param name="firstTime">See <see cref="FirstTimeOf"/>.</param>
     public static bool MayHaveHad(EntityTables tables, ReadOnlySpan<byte> entity, ulong firstTime) =>
-        firstTime != 0 && PutBacksFeature.Find(tables, entity) is { LostThrough: > 0 and var through } && firstTime <= through + ClockSkew.MaxMs;
+        firstTime != 0 && firstTime <= PutBacksFeature.Find(tables, entity)?.LostThrough;
+
+    /// <summary>
+    /// What an entity sends after its import, it had not sent by the time of its line. An answer is no such thing, since its request may be older.
+    /// Returns 0 for those, and without an import.
+    /// </summary>
+    private static ulong TimeOfLineBefore(EntityTables tables, ReadOnlySpan<byte> sender, OwedItem item) =>
+        item.Call.Message is { Answer: null, Parts.Count: 0 } && PutBacksFeature.Find(tables, sender) is { UndoneSends: [.., var line] }
+        && item.Number > line.To
+            ? line.From >> StreamRequests.ClockCounterBits
+            : 0;
 
     /// <summary>The restore's own clock is only the last resort, since repeated erasures raise it into the discarded history.</summary>
-    private static bool IsOfThisHistory(EntityTables tables, ReadOnlySpan<byte> entity, PutBackRow row, ulong stateClock)
+    private static bool IsOfThisHistory(EntityTables tables, ReadOnlySpan<byte> entity, ulong stateClock)
     {
         byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, "m"u8);
         int examined = 0;
@@ -62,6 +80,6 @@ internal static class LostReceipts
             }
         }
 
-        return row.UndoneReceipts.Any(repair => repair.To == stateClock);
+        return PutBacksFeature.Find(tables, entity)?.UndoneReceipts.Any(repair => repair.To == stateClock) == true;
     }
 }

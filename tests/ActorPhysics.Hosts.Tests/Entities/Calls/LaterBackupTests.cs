@@ -19,6 +19,7 @@ public sealed class LaterBackupTests
         Message,
         Timer,
         Question,
+        Relay,
     }
 
     [Theory]
@@ -59,6 +60,20 @@ public sealed class LaterBackupTests
     }
 
     [Fact]
+    public async Task A_relay_whose_state_is_the_same_does_not_pass_the_payment_on_again()
+    {
+        await using HostCluster former = await StartAsync(Host.Standalone);
+        await former.EntitiesOf(1).Get("payer", "relay").AskAsync(new Open());
+        (string before, string after) = await BackUpAroundAsync(former, Carrier.Relay);
+        await using HostCluster cluster = await RestoreAsync(Host.Standalone, before);
+
+        await ImportAsync(cluster, after, "payer", "jar");
+        await cluster.SucceedsAsync("entities", "resume", "payer", "p");
+
+        Assert.Equal(Opening + Amount, await SettleAsync(cluster));
+    }
+
+    [Fact]
     public async Task Only_a_forced_requeue_delivers_the_payment()
     {
         await using HostCluster former = await StartAsync(Host.Standalone);
@@ -87,6 +102,27 @@ public sealed class LaterBackupTests
         await cluster.SucceedsAsync("entities", "resume", "payer", "p");
 
         Assert.Equal(Opening + Amount, await SettleAsync(cluster));
+    }
+
+    [Fact]
+    public async Task A_timer_that_the_later_backup_still_has_pays()
+    {
+        await using HostCluster former = await StartAsync(Host.Standalone);
+        await former.EntitiesOf(1).Get("payer", "p").AskAsync(new Open());
+        await SettleAsync(former);
+        await former.SucceedsAsync("entities", "pause", "payer", "p");
+        await former.EntitiesOf(1).Get("payer", "p").AskAsync(new Pay(Carrier.Timer));
+        string before = await BackUpAsync(former, "before");
+        await former.EntitiesOf(1).Get("payer", "other").AskAsync(new Open());
+        await UntilCentsAsync(former, 2 * Opening);
+        await HostCluster.UntilAsync(async () => await CountMessagesAsync(former) == 0);
+        string after = await BackUpAsync(former, "after");
+        await using HostCluster cluster = await RestoreAsync(Host.Standalone, before);
+
+        await ImportAsync(cluster, after, "payer", "jar");
+        await cluster.SucceedsAsync("entities", "resume", "payer", "p");
+
+        Assert.Equal((2 * Opening) + Amount, await SettleAsync(cluster));
     }
 
     [Fact]
@@ -163,9 +199,13 @@ public sealed class LaterBackupTests
     private static async Task<long> SettleAsync(HostCluster cluster)
     {
         await HostCluster.UntilAsync(async () => (await cluster.EntitiesOf(1).States<PayerState>().GetAsync("p"))!.IsDue is false
-            && JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["queues"]!.AsArray().All(queue => (long)queue!["pending"]! == 0));
+            && await CountMessagesAsync(cluster) == 0);
         return (await cluster.EntitiesOf(1).States<JarState>().GetAsync("a"))!.Cents;
     }
+
+    private static async Task<long> CountMessagesAsync(HostCluster cluster) =>
+        JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--json"))!["queues"]!.AsArray()
+            .Where(queue => (string)queue!["name"]! == "$entity").Sum(queue => (long)queue!["pending"]!);
 
     internal sealed record Open;
 
@@ -189,7 +229,10 @@ public sealed class LaterBackupTests
         public void Handle(Open _)
         {
             State.IsOpen = true;
-            Send<Jar>("a", new Book(Opening));
+            if (Id != "relay")
+            {
+                Send<Jar>("a", new Book(Opening));
+            }
         }
 
         public void Handle(Pay pay)
@@ -198,6 +241,9 @@ public sealed class LaterBackupTests
             {
                 case Carrier.Message:
                     Handle(new Due());
+                    break;
+                case Carrier.Relay:
+                    Send<Payer>("relay", new Due());
                     break;
                 case Carrier.Timer:
                     State.IsDue = true;
