@@ -26,6 +26,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private HashSet<ulong>? _clusterMarks;
     private long _foreignLines;
     private long _legacyLines;
+    private string _legacyExample = "";
     private bool _putsBackSeveral;
     private bool _hasCheckedVersions;
     private bool _hasWarnedOfPause;
@@ -55,7 +56,12 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             await WarnOfOutdatedShardsAsync(cancellation);
         }
 
-        _legacyLines += !isOnlyLine && RepeatingLines.Repeats(line.Contents) && ImportedWork.IsOfLegacyShard(line.Contents) ? 1 : 0;
+        if (!isOnlyLine && MayBeIgnored(line, line.Contents))
+        {
+            _legacyLines++;
+            _legacyExample = line.Key.ToStringUtf8();
+        }
+
         if (line.Cluster != 0)
         {
             _clusterMarks ??= await ClusterMarks.ReadAsync(Caller.Client, cancellation);
@@ -107,8 +113,9 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         if (_legacyLines > 0)
         {
             await Console.Error.WriteLineAsync(
-                $"{_legacyLines} lines that repeat a timer or message are from release 0.5.0. An entity ignores the repeat of a message that it "
-                + "had handled before the last node was upgraded, although it is put back. Correct the states that such messages have reached.");
+                $"{_legacyLines} lines of release 0.5.0, such as {TerminalText.Escape(_legacyExample)}, repeat a timer or request whose messages may "
+                + "be ignored. A receiver that had handled one before the last node was upgraded does so, although it is put back. Correct "
+                + "the states that such messages have reached.");
         }
 
         bool hasAllChildren = await new ChildPutBack(repairer, NoteApplied).RunAsync(_children, _putsBackSeveral, cancellation);
@@ -150,6 +157,10 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
                 + "'actorphysics outbox resume --timers'.");
         }
     }
+
+    /// <summary>A receipt of release 0.5.0 gives way only to work that fell due after the backup, and only for a line with a clock.</summary>
+    private static bool MayBeIgnored(EntityLine line, PutBack contents) => ImportedWork.IsOfLegacyShard(contents)
+        && (line is { Clock: 0, OnlyResends: false } ? RepeatingLines.Repeats(contents) : RepeatingLines.HasWorkDueBy(contents, line.AsOf));
 
     private async Task<bool> HasInvolvedChildrenAsync(EntityLine line, CancellationToken cancellation)
     {

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -16,6 +17,9 @@ internal static class UndoneReceipts
 
     private const int MaxExamined = 4096;
 
+    // Stands for a handling by release 0.5.0, whose receipts have no clock.
+    private const ulong Untimed = 0;
+
     /// <summary>Call before a receipt is stored. A refusal gets a clock from version 24 on.</summary>
     public static void NoteHandling(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt)
     {
@@ -28,7 +32,7 @@ internal static class UndoneReceipts
         // A later put-back may bring a state that has had one of the earlier times.
         if (IsRepeat(origin) && Receipts.Find(tables, entity, origin.Receipt.Span) is { } undone)
         {
-            receipt.HandledAt.Add(undone.HandledAt);
+            receipt.HandledAt.Add(HandlingsOf(undone));
         }
 
         receipt.HandledAt.Add(tables.Tick(context.Time));
@@ -90,8 +94,8 @@ internal static class UndoneReceipts
 
     /// <summary>Whether a sender that was put back repeats the message, and the entity's state lacks each time that it was handled.</summary>
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt) =>
-        receipt.HandledAt.Count > 0 && IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
-        && receipt.HandledAt.All(clock => Lacks(row.UndoneReceipts, clock));
+        IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
+        && HandlingsOf(receipt).All(clock => clock == Untimed ? LacksUntimed(tables, row, origin) : Lacks(row.UndoneReceipts, clock));
 
     /// <summary>
     /// A message that was given up has a new receipt for each requeue. After a put-back its repeat may be handled under an earlier one, so either
@@ -140,6 +144,13 @@ internal static class UndoneReceipts
 
         return false;
     }
+
+    private static IEnumerable<ulong> HandlingsOf(Receipt receipt) => receipt.HandledAt.DefaultIfEmpty(Untimed);
+
+    /// <summary>A state lacks the work that fell due only after its backup. It may have had any that was under way then.</summary>
+    private static bool LacksUntimed(EntityTables tables, PutBackRow row, Origin origin) =>
+        IsPlainMessage(origin) && origin.FirstRun is { } first && first.From <= tables.Catalog.KeysUpgrade?.Time + ClockSkew.MaxMs
+        && Lacks(row.UndoneSends, first.From << StreamRequests.ClockCounterBits);
 
     private static bool IsRepeat(Origin origin) => origin.FirstRun is not null || HeadStart.IsOfPutBack(origin.HeadStartMs);
 

@@ -73,7 +73,7 @@ public sealed class DeletedSenderTests
         CliResult unmarked = await cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
 
         Assert.DoesNotContain("release 0.5.0", marked.Errors);
-        Assert.Contains("1 lines that repeat a timer or message are from release 0.5.0", unmarked.Errors);
+        Assert.Contains("1 lines of release 0.5.0, such as voucher/v, repeat", unmarked.Errors);
     }
 
     [Theory]
