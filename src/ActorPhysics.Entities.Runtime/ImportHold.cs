@@ -11,8 +11,8 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal static class ImportHold
 {
-    private const string MayBeHad = "A restore repeats it, and its receiver's state is from a later backup, which may have had it. Drop it if "
-        + "so, or else requeue it with --force.";
+    private const string MayBeHad = "A restore repeats it, and its receiver's state is from a later backup, which may have had it.";
+    private const string AdviceOnLetter = " Drop it if so, or else requeue it with --force.";
 
     /// <summary>Whether a message has to wait for its sender's sake.</summary>
     public static bool Delays(ShardView view, Attempt message) =>
@@ -24,7 +24,7 @@ internal static class ImportHold
     {
         if (LostReceipts.MayHaveHad(tables, call.Key.Span, call.Queued?.FirstSentAt ?? 0))
         {
-            return new CallReply { Kind = ReplyKind.TooOld, Reason = MayBeHad };
+            return new CallReply { Kind = ReplyKind.TooOld, Reason = call.AnswerToken == 0 ? MayBeHad + AdviceOnLetter : MayBeHad };
         }
 
         if (call.Queued is not { Number: 0 } queued)

@@ -7,11 +7,11 @@ internal sealed class RepeatingLines
 {
     private long _count;
 
-    public static bool Repeats(PutBack? contents) =>
-        contents is not null && HasWorkDueBy(contents, (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-
-    public static bool HasWorkDueBy(PutBack contents, ulong time) =>
-        contents.Timers.Any(timer => timer.Due <= time) || contents.Awaited.Count + contents.Sent.Count > 0;
+    public static bool Repeats(PutBack? contents)
+    {
+        ulong now = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        return contents is not null && (contents.Timers.Any(timer => timer.Due <= now) || contents.Awaited.Count + contents.Sent.Count > 0);
+    }
 
     /// <summary>Thread-safe.</summary>
     public void Count(PutBack? contents) => Interlocked.Add(ref _count, Repeats(contents) ? 1 : 0);

@@ -123,7 +123,8 @@ internal static class OwedListing
         dead.Reason += RequeueDoubts.Describe(tables, entity, dead);
         dead.Reason += KeptLetters.IsOne(dead.Item) ? KeptLetters.Notice : "";
         DeadEffect letter = DeadLetters.ToEffect(key, dead);
-        OwedItem? shown = KeptLetters.IsOne(dead.Item) ? dead.Item : held;
+        bool isMessageInDoubt = dead is { IsInDoubt: true, Item: { Queue: OwedQueues.Messages, HeldAs.IsEmpty: true } };
+        OwedItem? shown = isMessageInDoubt || KeptLetters.IsOne(dead.Item) ? dead.Item : held;
         if (shown is null || (!shown.OutlastsErasure && ErasedWork.MarkOf(tables, entity, shown) != 0))
         {
             return letter;

@@ -38,11 +38,15 @@ public sealed class LaterBackupTests
         if (carrier == Carrier.Question)
         {
             await HostCluster.UntilAsync(async () => (await cluster.EntitiesOf(1).States<PayerState>().GetAsync("p"))!.Answers == 1);
-            Assert.Contains("from a later backup", (await cluster.EntitiesOf(1).States<PayerState>().GetAsync("p"))!.Failure);
+            string? failure = (await cluster.EntitiesOf(1).States<PayerState>().GetAsync("p"))!.Failure;
+            Assert.Contains("from a later backup", failure);
+            Assert.DoesNotContain("requeue", failure);
         }
 
         Assert.Equal(Opening + Amount, await SettleAsync(cluster));
-        Assert.Equal(carrier != Carrier.Question, (await cluster.SucceedsAsync("outbox", "--dead")).Contains("from a later backup"));
+        string letters = await cluster.SucceedsAsync("outbox", "--dead");
+        Assert.Equal(carrier != Carrier.Question, letters.Contains("from a later backup"));
+        Assert.Equal(carrier != Carrier.Question, letters.Contains("--force. Request: {"));
     }
 
     [Fact]
