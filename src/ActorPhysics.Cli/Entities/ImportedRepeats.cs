@@ -3,7 +3,6 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Migration;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -18,6 +17,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
 
     private readonly RepeatingLines _repeating = new();
+    private readonly LegacyLines _legacy = new();
     private readonly NewerChildren _children = new(repairer.Caller);
 
     // The entities of the lines from a backup that were not refused, each with whether it was changed.
@@ -25,8 +25,6 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private TimerPause? _pause;
     private HashSet<ulong>? _clusterMarks;
     private long _foreignLines;
-    private long _legacyLines;
-    private string _legacyExample = "";
     private bool _putsBackSeveral;
     private bool _hasCheckedVersions;
     private bool _hasWarnedOfPause;
@@ -56,10 +54,9 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             await WarnOfOutdatedShardsAsync(cancellation);
         }
 
-        if (!isOnlyLine && MayBeIgnored(line, line.Contents))
+        if (!isOnlyLine)
         {
-            _legacyLines++;
-            _legacyExample = line.Key.ToStringUtf8();
+            _legacy.Add(line);
         }
 
         if (line.Cluster != 0)
@@ -110,14 +107,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
                 + "messages are held where their receivers' states may have had them. See 'actorphysics outbox --dead'.");
         }
 
-        if (_legacyLines > 0)
-        {
-            await Console.Error.WriteLineAsync(
-                $"{_legacyLines} lines of release 0.5.0, such as {TerminalText.Escape(_legacyExample)}, repeat a timer or request whose messages may "
-                + "be ignored. A receiver that had handled one before the last node was upgraded does so, although it is put back. Correct "
-                + "the states that such messages have reached.");
-        }
-
+        _legacy.Warn();
         bool hasAllChildren = await new ChildPutBack(repairer, NoteApplied).RunAsync(_children, _putsBackSeveral, cancellation);
         if (!_imported.IsEmpty)
         {
@@ -157,10 +147,6 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
                 + "'actorphysics outbox resume --timers'.");
         }
     }
-
-    /// <summary>A receipt of release 0.5.0 gives way only to work that fell due after the backup, and only for a line with a clock.</summary>
-    private static bool MayBeIgnored(EntityLine line, PutBack contents) => ImportedWork.IsOfLegacyShard(contents)
-        && (line is { Clock: 0, OnlyResends: false } ? RepeatingLines.Repeats(contents) : RepeatingLines.HasWorkDueBy(contents, line.AsOf));
 
     private async Task<bool> HasInvolvedChildrenAsync(EntityLine line, CancellationToken cancellation)
     {

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Transactions;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -34,7 +35,12 @@ internal sealed class BackupStates
     // Those that a prepared transaction has written, as they are without it and with it. Only the last shard tells which counts.
     private readonly List<(TransactionId Writer, BackupEntity Entity, bool IsAfter)> _undecided = [];
     private readonly Dictionary<ByteString, TransactionId> _writersInShard = [];
+
+    // Those whose messages under way may go to a shard of release 0.5.0.
+    private readonly List<BackupEntity> _senders = [];
     private ExportedHeadStarts _headStarts;
+    private bool _hasLegacyShard;
+    private bool _isNearUpgrade;
 
     private BackupStates(ByteString prefix, bool isWholeKey, Action<BackupEntity> onEntity)
     {
@@ -60,7 +66,14 @@ internal sealed class BackupStates
             states.ReadShards(backup, onlyKey: null);
         }
 
-        return states.PassTheRest();
+        List<ByteString> moving = states.PassTheRest();
+        if (states._senders.Count > 0 && (states._hasLegacyShard || isWholeKey))
+        {
+            UnhandledMessages.Mark(backup, states._senders);
+        }
+
+        states._senders.ForEach(onEntity);
+        return moving;
     }
 
     private void ReadShards(BackupSections backup, ByteString? onlyKey)
@@ -76,6 +89,8 @@ internal sealed class BackupStates
     private void NoteShard(ReplicatedState shard)
     {
         _headStarts = new ExportedHeadStarts(shard.MachineVersion, shard.Time);
+        _hasLegacyShard |= shard.MachineVersion < EntityRequests.KeptLettersVersion;
+        _isNearUpgrade |= UntimedReceipts.IsNearUpgrade(((EntityMachine)shard.Machine).Tables, shard.Time.UnixMilliseconds);
         _transactions.Add(shard);
         _writersInShard.Clear();
         foreach (PreparedPart part in shard.Transactions?.Prepared ?? [])
@@ -139,7 +154,16 @@ internal sealed class BackupStates
 
     private void Pass(BackupEntity entity)
     {
-        if (_seen.Add(entity.Row.Key))
+        if (!_seen.Add(entity.Row.Key))
+        {
+            return;
+        }
+
+        if ((_hasLegacyShard || _isNearUpgrade) && UnhandledMessages.AreAnyUnderWay(entity))
+        {
+            _senders.Add(entity);
+        }
+        else
         {
             _onEntity(entity);
         }

@@ -68,6 +68,7 @@ internal static class Questions
             item.AfterErasure = answers.AfterErasure;
             item.Gather = gather;
             item.GatherPlace = (uint)place;
+            UntimedReceipts.NoteSend(tables, sender.Span, item);
             if (supersedes)
             {
                 UndoneMessages.Supersede(tables, sender.Span, item);

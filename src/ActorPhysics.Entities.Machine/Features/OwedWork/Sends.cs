@@ -46,6 +46,7 @@ internal static class Sends
 
         ids.StepRequests?.Add(send, item);
         PutBacksFeature.NoteSend(tables, context, sender.Span, item);
+        UntimedReceipts.NoteSend(tables, sender.Span, item);
         if (send.Questions.Count > 0)
         {
             Questions.AddAll(tables, context, sender, row, item, send.Questions, ids);

@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -95,7 +94,9 @@ internal static class UndoneReceipts
     /// <summary>Whether a sender that was put back repeats the message, and the entity's state lacks each time that it was handled.</summary>
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt) =>
         IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
-        && HandlingsOf(receipt).All(clock => clock == Untimed ? LacksUntimed(tables, row, origin) : Lacks(row.UndoneReceipts, clock));
+        && HandlingsOf(receipt).All(clock => clock == Untimed
+            ? IsPlainMessage(origin) && UntimedReceipts.IsLacking(tables, row, origin)
+            : Lacks(row.UndoneReceipts, clock));
 
     /// <summary>
     /// A message that was given up has a new receipt for each requeue. After a put-back its repeat may be handled under an earlier one, so either
@@ -146,11 +147,6 @@ internal static class UndoneReceipts
     }
 
     private static IEnumerable<ulong> HandlingsOf(Receipt receipt) => receipt.HandledAt.DefaultIfEmpty(Untimed);
-
-    /// <summary>A state lacks the work that fell due only after its backup. It may have had any that was under way then.</summary>
-    private static bool LacksUntimed(EntityTables tables, PutBackRow row, Origin origin) =>
-        IsPlainMessage(origin) && origin.FirstRun is { } first && first.From <= tables.Catalog.KeysUpgrade?.Time + ClockSkew.MaxMs
-        && Lacks(row.UndoneSends, first.From << StreamRequests.ClockCounterBits);
 
     private static bool IsRepeat(Origin origin) => origin.FirstRun is not null || HeadStart.IsOfPutBack(origin.HeadStartMs);
 

@@ -54,7 +54,7 @@ public sealed class DeletedSenderTests
     }
 
     [Fact]
-    public async Task An_import_warns_only_if_its_work_lacks_the_mark_of_an_upgraded_shard()
+    public async Task An_import_warns_of_work_of_the_earlier_release_that_is_older_than_another_line_or_lacks_a_clock()
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
         string file = await BackUpAndRedeemAsync(cluster, Way.Messages);
@@ -72,8 +72,19 @@ public sealed class DeletedSenderTests
         await File.WriteAllLinesAsync(file, [voucher.ToJsonString(), .. lines[1..]]);
         CliResult unmarked = await cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
 
-        Assert.DoesNotContain("release 0.5.0", marked.Errors);
-        Assert.Contains("1 lines of release 0.5.0, such as voucher/v, repeat", unmarked.Errors);
+        voucher["asOf"] = "2020-01-01T00:00:00.000Z";
+        await File.WriteAllLinesAsync(file, [voucher.ToJsonString(), .. lines[1..]]);
+        CliResult older = await cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
+
+        JsonObject live = JsonNode.Parse(lines[^1])!.AsObject();
+        live.Remove("clock");
+        live["sent"] = voucher["sent"]!.DeepClone();
+        await File.WriteAllLinesAsync(file, [.. lines[..^1], live.ToJsonString()]);
+        CliResult clockless = await cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
+
+        Assert.DoesNotContain("release 0.5.0", marked.Errors + unmarked.Errors);
+        Assert.Contains("1 lines that repeat a timer or request were exported by the tool of release 0.5.0", clockless.Errors);
+        Assert.Contains("Some lines of release 0.5.0 are from an earlier backup", older.Errors);
     }
 
     [Theory]
