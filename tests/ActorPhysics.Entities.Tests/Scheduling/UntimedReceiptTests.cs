@@ -58,6 +58,22 @@ public sealed class UntimedReceiptTests
         Assert.Equal(isHandled ? Verdict.Done : Verdict.Conflict, _shard.Handle(Repeat()));
     }
 
+    [Fact]
+    public void An_own_message_that_a_put_back_rules_out_is_not_taken_for_one_of_the_earlier_release()
+    {
+        const string Saver = "wallet/saver";
+        _shard.Commit(Saver, new Outcome());
+        _shard.Commit(Payer, new Outcome { PutBack = _payerLine.Clone() });
+        _shard.Wait(1000);
+        _shard.Handle(Assert.Single(_shard.Plan()), Sending(Message(Saver, "Credit")));
+        _shard.Handle(Assert.Single(_shard.Plan()), Sending(Message(Saver, "Save")));
+        Attempt own = Assert.Single(_shard.Plan());
+
+        _shard.Commit(Saver, new Outcome { PutBack = new PutBack { ForgetsSince = Due - 1 }, StateClock = 1, ImportedAsOf = Due - 1 });
+
+        Assert.Equal(Verdict.Conflict, _shard.Handle(own));
+    }
+
     private void PutBackWalletTo(ulong asOf) => _shard.Commit(Wallet, new Outcome { PutBack = new PutBack(), StateClock = 1, ImportedAsOf = asOf });
 
     /// <summary>Returns the attempt at the credit.</summary>

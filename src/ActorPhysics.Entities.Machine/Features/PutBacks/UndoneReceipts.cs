@@ -93,7 +93,7 @@ internal static class UndoneReceipts
 
     /// <summary>Whether a sender that was put back repeats the message, and the entity's state lacks each time that it was handled.</summary>
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt) =>
-        IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
+        !receipt.IsFinal && IsRepeat(origin) && PutBacksFeature.Find(tables, entity) is { } row
         && HandlingsOf(receipt).All(clock => clock == Untimed
             ? IsPlainMessage(origin) && UntimedReceipts.IsLacking(tables, row, origin)
             : Lacks(row.UndoneReceipts, clock));

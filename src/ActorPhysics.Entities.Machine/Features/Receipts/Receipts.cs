@@ -81,6 +81,7 @@ internal static class Receipts
             long before = tables.Store.Count;
             ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && HasData(reply) ? tables.Clock : 0;
             var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
+            receipt.IsFinal = kind == ReceiptKind.Kept && context.MachineVersion >= EntityRequests.KeptRepeatsVersion;
             if (!isKept)
             {
                 UndoneReceipts.NoteHandling(tables, context, entity, origin, receipt);
