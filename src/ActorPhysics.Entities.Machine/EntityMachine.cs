@@ -27,7 +27,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     private LogTime _timeOfQuery;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.KeptRepeatsVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.SafeDefaultsVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 

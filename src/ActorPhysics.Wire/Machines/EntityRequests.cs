@@ -99,6 +99,9 @@ internal static class EntityRequests
     /// <summary>From this version on, the entities of an import can be put back in any order. docs/formats.md lists all that it adds.</summary>
     public const int KeptRepeatsVersion = 24;
 
+    /// <summary>The first version after release 0.6.0. docs/formats.md lists all that it adds.</summary>
+    public const int SafeDefaultsVersion = 25;
+
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
