@@ -125,7 +125,8 @@ public sealed class ActorPhysicsOptions
 
     /// <summary>
     /// The folder for this node's files: its log or SQLite file, and its entities. It is created if its parent exists. It replaces
-    /// <see cref="WalDirectory"/>, and a <see cref="ConnectionString"/> for SQLite. See docs/operations/settings.md.
+    /// <see cref="WalDirectory"/>, and a <see cref="ConnectionString"/> for SQLite. Outside Development, a new node
+    /// needs one of them, with an absolute path, or a database server. See docs/operations/settings.md.
     /// </summary>
     public string? DataDirectory { get; set; }
 

@@ -28,7 +28,6 @@ using ActorPhysics.Wire.Machines;
 using Akka;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
-using Akka.DependencyInjection;
 
 namespace ActorPhysics.Akka;
 
@@ -76,6 +75,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
         if (Settings.Journal == Wal.WalSettings.Plugin)
         {
+            DataDirectory.CheckLog(system);
             Settings = Settings with { Wal = Wal.WalStore.Open(system, Settings, setup.Time) };
         }
         else if (system.Settings.Setup.Get<Persistence.DatabaseSetup>() is { HasValue: true } databases)
@@ -86,12 +86,11 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         StorageFailed = Settings.Wal?.Failure ?? Persistence.RollbackCheck.LossOf(system) ?? new TaskCompletionSource<string>().Task;
         _rules = new FoundingRules(Settings.Options);
         (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource<bool> started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
-        string? leftBehind = DataDirectory.FindDataLeftBehind(Settings);
-        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict, leftBehind);
+        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict);
 
         // The node's actor and the client need each other, and the actor may ask first.
         var client = new TaskCompletionSource<ActorPhysicsClient>();
-        IServiceProvider? services = system.Settings.Setup.Get<DependencyResolverSetup>().HasValue ? ActorPhysicsHostingExtensions.ServicesOf(system) : null;
+        IServiceProvider? services = HostedNode.FindServices(system);
         EntityHost entities = _entities = new EntityHost(setup.Machines, services, () => client.Task.Result);
         var clock = new NodeClock(setup.Time) { MayStandStill = setup.IsInMemory && setup.Time != TimeProvider.System };
         Props actor = Props.Create(() => new NodeActor(settings, setup, clock, entities, rules, findings, started, ended));

@@ -1,12 +1,11 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
-using Akka.Event;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace ActorPhysics.Akka.Testing.Tests;
 
@@ -46,20 +45,11 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_new_folder_inside_the_former_one_is_refused_and_one_beside_it_is_warned_of()
+    public async Task A_new_folder_inside_the_former_one_is_refused()
     {
         await DepositAsync($"DataDirectory={Folder}");
 
         await AssertRefusedAsync($"its data is in {Folder}.", $"DataDirectory={Folder}/node");
-
-        await using WebApplication app = Service([$"DataDirectory={Folder}2"]);
-        ActorSystem system = app.Services.GetRequiredService<ActorSystem>();
-        using Inbox warnings = Inbox.Create(system);
-        system.EventStream.Subscribe(warnings.Receiver, typeof(Warning));
-        await app.StartAsync(CancellationToken.None);
-        object warning = warnings.ReceiveWhere(each => $"{each}".Contains("began empty", StringComparison.Ordinal), TimeSpan.FromMinutes(1));
-        Assert.Contains($"although {Folder} holds data", $"{warning}", StringComparison.Ordinal);
-        await app.StopAsync(CancellationToken.None);
     }
 
     [Fact]
@@ -74,18 +64,33 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.Equal(1, await DepositAsync("ClusterId=other", $"DataDirectory={Folder}"));
     }
 
-    [Fact]
-    [Trait(TestLevel.Name, TestLevel.Full)]
-    public async Task A_database_in_the_folder_beside_the_new_one_shows_in_the_health()
+    [Theory]
+    [InlineData("Physics__DataDirectory=/data/node")]
+    [InlineData("Physics__DataDirectory=/data/node", "Journal=Sql")]
+    [InlineData("Physics__DataDirectory=/data/node", "DataDirectory=new-node")]
+    [InlineData("Physics__DataDirectory=/data/node", "DataDirectory=new-node", "Journal=Sql")]
+    [InlineData("WalDirectory = ", "WalDirectory=new-node")]
+    [InlineData("ConnectionString = ", "ConnectionString=Data Source=new-node.db")]
+    [InlineData("ConnectionString = ", "ConnectionString=Data Source=new-node.db", "Journal=Sql")]
+    public async Task In_production_no_store_begins_in_the_current_folder(string remedy, params string[] settings)
     {
-        await DepositAsync("Journal=Sql", $"DataDirectory={Folder}");
+        await AssertRefusedAsync(remedy, settings);
 
-        await using WebApplication app = Service(["Journal=Sql", $"DataDirectory={Folder}2"]);
-        await app.StartAsync(CancellationToken.None);
-        PhysicsNode node = app.Services.GetRequiredService<ActorSystem>().GetActorPhysics();
-        await Eventually.HoldsAsync(async () =>
-            $"{Health.OfNode(await node.GetStatusAsync())}".Contains($"although {Folder} ", StringComparison.Ordinal));
-        await app.StopAsync(CancellationToken.None);
+        Assert.Empty(Directory.GetFileSystemEntries(".", "new-node*"));
+        Assert.Empty(Directory.GetFileSystemEntries(".", "actorphysics.db*"));
+    }
+
+    [Theory]
+    [InlineData("Wal", "DataDirectory=")]
+    [InlineData("Wal", "WalDirectory=")]
+    [InlineData("Sql", "ConnectionString=Data Source=")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public async Task A_store_that_began_in_development_opens_in_production(string journal, string setting)
+    {
+        string[] settings = [$"Journal={journal}", setting + Path.GetRelativePath(".", Path.Combine(_volume, "node"))];
+
+        Assert.Equal(1, await DepositAsync(Service(settings, Environments.Development)));
+        Assert.Equal(2, await DepositAsync(settings));
     }
 
     [Fact]
@@ -118,14 +123,20 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.Equal("Database=bank", config.GetString("actorphysics.journal.connection-string"));
     }
 
-    private static WebApplication Service(string[] settings) => WebApplication
-        .CreateSlimBuilder(["--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=None", .. settings.Select(setting => $"--Physics:{setting}")])
+    private static WebApplication Service(string[] settings, string environment = "Production") => WebApplication
+        .CreateSlimBuilder([
+            "--urls=http://127.0.0.1:0",
+            "--Logging:LogLevel:Default=None",
+            $"--environment={environment}",
+            .. settings.Select(setting => $"--Physics:{setting}")])
         .AddActorPhysics("bank", physics => physics.AddEntity<Account>("account"))
         .Build();
 
-    private static async Task<long> DepositAsync(params string[] settings)
+    private static Task<long> DepositAsync(params string[] settings) => DepositAsync(Service(settings));
+
+    private static async Task<long> DepositAsync(WebApplication service)
     {
-        await using WebApplication app = Service(settings);
+        await using WebApplication app = service;
         await app.StartAsync(CancellationToken.None);
         Balance balance = await app.Services.GetRequiredService<EntityClient>().Get<Account>("anna")
             .AskAsync(new Deposit("anna", 1), cancellation: CancellationToken.None);

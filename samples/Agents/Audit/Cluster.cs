@@ -10,6 +10,7 @@ internal sealed class Cluster : IDisposable
 
     private readonly string[] _peerAddresses = FindAddresses();
     private readonly string[] _webAddresses = FindAddresses();
+    private readonly string _folder;
     private readonly ChildProcesses _processes;
     private readonly RetryingClient _http;
     private readonly MockProvider _provider;
@@ -17,6 +18,7 @@ internal sealed class Cluster : IDisposable
 
     public Cluster(string folder, MockProvider provider, CancellationToken cancellation)
     {
+        _folder = folder;
         _provider = provider;
         _cancellation = cancellation;
         _http = new RetryingClient(cancellation);
@@ -39,7 +41,7 @@ internal sealed class Cluster : IDisposable
             $"--urls={UrlOf(node)}",
             $"--Physics:NodeId={node}",
             $"--Physics:ClientAddress={ClientAddresses[node - 1]}",
-            $"--Physics:DataDirectory={NameOf(node)}",
+            $"--Physics:DataDirectory={Path.Combine(_folder, NameOf(node))}",
             .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
             $"--Agents:Endpoint={_provider.Endpoint}",
             $"--Agents:Tools={_provider.Tools}",

@@ -103,8 +103,8 @@ internal sealed class Cluster : IDisposable
     private string RestoreFolderOf(int node) => Path.Combine(_folder, $"unpacked-{node}");
 
     private string[] StorageOptionsOf(int node) => _isRestored
-        ? [$"--Physics:DataDirectory=restored-node-{node}", $"--Physics:RestoreFrom={RestoreFolderOf(node)}"]
-        : [$"--Physics:DataDirectory=node-{node}"];
+        ? [$"--Physics:DataDirectory={_folder}/restored-node-{node}", $"--Physics:RestoreFrom={RestoreFolderOf(node)}"]
+        : [$"--Physics:DataDirectory={_folder}/node-{node}"];
 
     private async Task<string> SendAsync(HttpMethod method, string path, object? body) =>
         await _http.SendAsync(method, () => UrlOf(Nodes[Random.Shared.Next(Nodes.Length)]) + path, body)

@@ -12,10 +12,12 @@ internal sealed class Deployment : IDisposable
     private readonly string[] _peerAddresses = FindAddresses(Nodes);
     private readonly string[] _clientAddresses = FindAddresses(Nodes);
     private readonly ChildProcesses _processes;
+    private readonly string _folder;
     private readonly string _providerUrl;
 
     public Deployment(string folder, string providerUrl)
     {
+        _folder = folder;
         _providerUrl = providerUrl;
         _processes = new ChildProcesses(folder);
         _processes.Environment["DOTNET_STARTUP_HOOKS"] = typeof(StartupHook).Assembly.Location;
@@ -61,7 +63,7 @@ internal sealed class Deployment : IDisposable
         "--urls=http://127.0.0.1:0",
         $"--Physics:NodeId={node}",
         $"--Physics:ClientAddress={_clientAddresses[node - 1]}",
-        $"--Physics:DataDirectory=node-{node}",
+        $"--Physics:DataDirectory={_folder}/node-{node}",
         .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
         $"--Payments:Url={_providerUrl}/",
         $"--Payments:Key={PaymentProvider.ApiKey}",

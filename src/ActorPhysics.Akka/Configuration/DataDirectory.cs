@@ -46,11 +46,6 @@ internal static class DataDirectory
     {
         if (system.Settings.Setup.Get<HostedNode>() is not { HasValue: true, Value.Options.DataDirectory: { } path })
         {
-            if (settings.Journal == WalSettings.Plugin && WalSettings.FolderOf(system.Settings.Config) is var log && !DataFolder.Exists(log))
-            {
-                DataLeftBehind.Note(log, settings.Options);
-            }
-
             return;
         }
 
@@ -58,6 +53,11 @@ internal static class DataDirectory
         if (DataFolder.Exists(folder) || File.Exists(Path.Combine(folder, SqliteFile)))
         {
             return;
+        }
+
+        if (settings.Journal == WalSettings.Plugin || IsSqliteJournal(system.Settings.Config, settings))
+        {
+            CheckNewStore(system, path);
         }
 
         string parent = Path.GetDirectoryName(folder) ?? folder;
@@ -80,15 +80,52 @@ internal static class DataDirectory
         {
             throw new PhysicsConfigurationException($"DataDirectory: {folder} cannot be used: {fault.Message}");
         }
-
-        DataLeftBehind.Note(folder, settings.Options, other => Find(other, SqliteFile).Any(file => HasRows(file, system.Settings.Config, settings)));
     }
 
-    /// <inheritdoc cref="DataLeftBehind.Describe"/>
-    public static string? FindDataLeftBehind(PhysicsSettings settings) =>
-        (settings.Wal?.Folder ?? Path.GetDirectoryName(settings.SqliteJournal?.FilePath)) is { Length: > 0 } folder
-            ? DataLeftBehind.Describe(folder)
-            : null;
+    /// <summary>Refuses a write-ahead log that would begin where <see cref="NewStore"/> does not allow it.</summary>
+    /// <inheritdoc cref="CheckNewStore(ActorSystem, string, string?)"/>
+    public static void CheckLog(ActorSystem system)
+    {
+        Config config = system.Settings.Config;
+        if (DataFolder.Exists(WalSettings.FolderOf(config)))
+        {
+            return;
+        }
+
+        if (config.GetString(LogKey) is { } folder && !string.IsNullOrWhiteSpace(folder))
+        {
+            CheckNewStore(system, folder, "WalDirectory = \"/data/node\"");
+        }
+        else
+        {
+            CheckNewStore(system, PluginDatabase.Of(config, PluginDatabase.Journal), "-log");
+        }
+    }
+
+    /// <summary>Call it for a path that holds no data yet.</summary>
+    /// <param name="setting">The setting that gives the path; null if it is the default or <c>DataDirectory</c>.</param>
+    /// <exception cref="PhysicsConfigurationException">A <see cref="NewStore"/> may not begin there.</exception>
+    public static void CheckNewStore(ActorSystem system, string path, string? setting = null)
+    {
+        string example = setting ?? "Physics__DataDirectory=/data/node, or physics.DataDirectory = \"/data/node\" in code";
+        if (NewStore.FindRefusal(path, HostedNode.FindServices(system), example) is { } refusal)
+        {
+            throw new PhysicsConfigurationException(refusal);
+        }
+    }
+
+    /// <summary>Call it if the SQLite file, or the log beside it, holds no data yet.</summary>
+    /// <param name="suffix">What the store's name adds to that of the file.</param>
+    /// <inheritdoc cref="CheckNewStore(ActorSystem, string, string?)"/>
+    public static void CheckNewStore(ActorSystem system, PluginDatabase database, string suffix = "")
+    {
+        string file = database.GivenPath ?? SqliteFile;
+        string name = database.Plugin == PluginDatabase.Journal ? "ConnectionString" : $"{database.Plugin}.connection-string";
+        CheckNewStore(system, file + suffix, file == SqliteFile ? null : $"{name} = \"Data Source=/data/node.db\"");
+    }
+
+    private static bool IsSqliteJournal(Config config, PhysicsSettings settings) =>
+        settings.Journal == PluginDatabase.Journal && PluginDatabase.Of(config, PluginDatabase.Journal).IsSqlite;
 
     /// <summary>Names those that have this node's log; null if none has.</summary>
     private static string? LogsAmong(IEnumerable<string> folders, PhysicsSettings settings) =>

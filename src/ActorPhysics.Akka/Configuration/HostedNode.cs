@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.DependencyInjection;
 
 namespace ActorPhysics.Akka.Configuration;
 
@@ -24,4 +25,10 @@ internal sealed class HostedNode : Setup
     public TaskCompletionSource<Exception>? Refused { get; set; }
 
     public static HostedNode? Of(ActorSystem system) => system.Settings.Setup.Get<HostedNode>() is { HasValue: true } found ? found.Value : null;
+
+    /// <summary>Null for a system without dependency injection.</summary>
+    public static IServiceProvider? FindServices(ActorSystem system) =>
+        system.Settings.Setup.Get<DependencyResolverSetup>().HasValue
+            ? ActorPhysicsHostingExtensions.ServicesOf(system)
+            : null;
 }

@@ -339,7 +339,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             ScrubDamagedFiles = _settings.Wal?.Damaged is { } damaged ? damaged.Scrub : null,
             ClusterSplit = _findings.ClusterSplit,
             HostProblem = _findings.Problem,
-            DataLeftBehind = _findings.DataLeftBehind,
             OnFailure = _setup.OnFailure,
             WatchAttempt = _setup.WatchAttempt,
             Entities = _entities,

@@ -56,6 +56,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 snapshots = MisplacedData.Locate(snapshots, early, $"actorphysics/{settings.Cluster}/", system.Log);
             }
 
+            CheckNewFiles(system, Array.FindAll([located, snapshots], each => IsUsed(each) && each.FilePath is not null));
             Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginChecks.CheckFolder);
             PluginDatabase synced = located with { Sync = SqliteDurability.NewSync() };
             DataOptions? ofJournal = DurableOptionsFor(synced);
@@ -79,6 +80,16 @@ internal sealed class DatabaseSetup(Config early) : Setup
 
             Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginTables.Of(system).RequireDataInConfiguredTable);
             return usesJournal && located.FilePath is not null ? WithChosenTable(system, synced) : null;
+        }
+    }
+
+    /// <summary>That a file exists proves nothing, since it may be the application's own and come with each release.</summary>
+    private static void CheckNewFiles(ActorSystem system, PluginDatabase[] files)
+    {
+        PluginDatabase? relative = Array.Find(files, file => !Path.IsPathRooted(file.GivenPath));
+        if (relative is not null && !Array.Exists(files, file => file.HasRows("actorphysics/")))
+        {
+            DataDirectory.CheckNewStore(system, relative);
         }
     }
 

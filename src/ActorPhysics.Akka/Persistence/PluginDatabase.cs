@@ -38,6 +38,9 @@ internal sealed record PluginDatabase(
             ? Path.GetFullPath(source)
             : null;
 
+    /// <summary>As <see cref="FilePath"/>, but as the connection string gives it.</summary>
+    public string? GivenPath => FilePath is null ? null : new SqliteConnectionStringBuilder(ConnectionString).DataSource;
+
     public static bool IsKnown(string provider) =>
         provider.StartsWith(ProviderName.SQLite, StringComparison.Ordinal) || provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal);
 

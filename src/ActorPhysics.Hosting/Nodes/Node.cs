@@ -240,7 +240,6 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         {
             Clock = _clock,
             DataFolder = _options.Node.DataDir,
-            DataLeftBehind = DataLeftBehind.Describe(_options.Node.DataDir),
             StoreFolder = storeFolder,
             ScrubJournal = _storage.Journal is WriteAheadJournal log ? log.BeginScrub : null,
             Entities = _entities,

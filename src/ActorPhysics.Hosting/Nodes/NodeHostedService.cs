@@ -19,6 +19,13 @@ internal sealed class NodeHostedService(
 
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
+        string folder = options.Node.DataDir;
+        if (options.Journal.Kind != JournalKind.Memory && !DataFolder.Exists(folder)
+            && NewStore.FindRefusal(folder, services, "actorphysics.node.data-dir = /data/node") is { } refusal)
+        {
+            throw new NodeStartException(refusal);
+        }
+
         // A destination may depend on the node's client, and so on this service.
         _node.Effects = services.GetRequiredService<EffectDeliverers>();
         await _node.StartAsync(cancellationToken).ConfigureAwait(false);

@@ -47,11 +47,6 @@ public sealed class NodeStorage : IDisposable
     /// <exception cref="StorageException">The folder is in use, another node's, or damaged; the message says which.</exception>
     internal static NodeStorage Open(NodeOptions options, ILogger logger, IDiskListener? listener)
     {
-        if (options.Journal.Kind != JournalKind.Memory && !DataFolder.Exists(options.Node.DataDir))
-        {
-            DataLeftBehind.Note(options.Node.DataDir, options);
-        }
-
         var disk = new PhysicalDisk(listener);
         DataFolder folder = DataFolder.Open(disk, options.Node.DataDir, options.Cluster.Id, options.Node.Id);
         try

@@ -87,11 +87,6 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
             () => Replicas.WithTransactions.Select(Replicas.ActorOf).OfType<ReplicaActor>(),
             () => Directory.Nodes.Select(node => node.Node).OrderBy(node => node != Id));
 
-        if (ports.DataLeftBehind is { } finding)
-        {
-            NodeLog.DataLeftBehind(Logger, finding);
-        }
-
         var supervisor = new Supervisor(this);
         _deliverers = [registered, configured];
         Policies = NodePolicies.Of(this, registered);

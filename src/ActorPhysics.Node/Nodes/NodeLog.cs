@@ -133,7 +133,4 @@ internal static partial class NodeLog
 
     [LoggerMessage(1022, LogLevel.Information, "Move {Change} of {Group} is given up: {Reason}")]
     public static partial void MoveGivenUp(ILogger logger, string change, string group, string reason);
-
-    [LoggerMessage(1190, LogLevel.Warning, "This node {Finding}")]
-    public static partial void DataLeftBehind(ILogger logger, string finding);
 }

@@ -97,9 +97,6 @@ internal sealed record NodePorts(
     /// <summary>Why the host cannot serve, whatever its replicas say; the result is null while it can.</summary>
     public Func<string?>? HostProblem { get; init; }
 
-    /// <summary>Says that the node began empty beside a folder that may hold its data; null if it did not.</summary>
-    public string? DataLeftBehind { get; init; }
-
     /// <inheritdoc cref="FailureLog.Listener"/>
     public Action<ReportedFailure>? OnFailure { get; init; }
 

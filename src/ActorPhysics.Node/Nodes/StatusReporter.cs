@@ -103,21 +103,10 @@ internal sealed class StatusReporter(NodeCore node)
             || (node.Replicas.Find(group)?.Actor is { IsStopped: false } replica && replica.LeaderNode != default);
     }
 
-    /// <summary>A node that gets its data back from the others joins their groups by a change of members.</summary>
-    private IEnumerable<NodeProblem> EmptyStart()
-    {
-        return node.Ports.DataLeftBehind is { } finding && !node.Options.Groups.Any(group => HasChangedMembers(group.Id))
-            ? [new NodeProblem($"{node.Id} {finding}", BlocksReadiness: false)]
-            : [];
-
-        bool HasChangedMembers(GroupId group) => node.Replicas.Find(group)?.Actor?.Configurations.Newest.Epoch != ConfigEpoch.Founding;
-    }
-
     private IEnumerable<NodeProblem> Problems()
     {
         return SpacesBeingCreated()
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
-            .Concat(EmptyStart())
             .Concat(node.Fitness.Problems)
             .Concat(node.FoundingWatch.Problems)
             .Concat(node.ClockWatch.Problems)

@@ -56,7 +56,7 @@ pre_votes() {
 
 launch_node() { # number
   local alone=()
-  [ "$NODES" = 3 ] || alone=(ASPNETCORE_ENVIRONMENT=Production)
+  [ "$NODES" = 3 ] || alone=(env -u Physics__Nodes__0 -u Physics__Nodes__1 -u Physics__Nodes__2)
   launch_template $build "$1" Physics__AutoSplit="$AUTO_SPLIT" "${alone[@]}" "${settings[@]}"
 }
 start_all() {

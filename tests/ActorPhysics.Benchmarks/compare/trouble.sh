@@ -49,7 +49,7 @@ launch_node() { # cluster, number
   local apps=("$SERVICE" "$BASELINE") i peers=()
   for i in 1 2 3; do peers+=("Physics__Nodes__$((i - 1))=127.0.0.1:40$1$i"); done
   install -D -t "$data/n$1$2" "${apps[$1]}/appsettings.json"
-  launch "n$1$2" "${peers[@]}" Physics__ClusterId=bank Physics__NodeId="$2" Physics__ClientAddress="127.0.0.1:72$1$2" Physics__DataDirectory=node \
+  launch "n$1$2" "${peers[@]}" Physics__ClusterId=bank Physics__NodeId="$2" Physics__ClientAddress="127.0.0.1:72$1$2" Physics__DataDirectory="$data/n$1$2/node" \
     Physics__Tls__Certificate="$data/node-$2.crt" Physics__Tls__Key="$data/node-$2.key" Physics__Tls__Ca="$data/ca.crt" \
     Physics__Tls__NodeNamePattern='node-{node}.bank' Physics__Tls__Admins__0=admin.bank Physics__Tls__CoversRemoting=true \
     DOTNET_USE_POLLING_FILE_WATCHER=1 LD_PRELOAD="$data/hung-disk.so" "${apps[$1]}/Service" --urls "http://127.0.0.1:51$1$2"

@@ -39,6 +39,24 @@ public sealed class StandaloneExitTests
         }
     }
 
+    [Fact]
+    public async Task In_production_a_new_store_in_the_current_folder_ends_the_host_with_the_exit_code_3()
+    {
+        HostApplicationBuilder builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Services.AddStandaloneActorPhysics(NodeOptions.FromText("actorphysics.node.data-dir = new-node"));
+        try
+        {
+            await builder.Build().RunStandaloneActorPhysicsAsync().WaitAsync(Eventually.Patience);
+
+            Assert.Equal(ExitCodes.CannotStart, Environment.ExitCode);
+            Assert.False(Directory.Exists("new-node"));
+        }
+        finally
+        {
+            Environment.ExitCode = ExitCodes.Done;
+        }
+    }
+
     /// <summary>A loop outlives work that throws, unless the logging of that fails too, as when memory has run out.</summary>
     private sealed class LoopBreaker : ILoopWork, ILoggerProvider, ILogger
     {

@@ -1,0 +1,30 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace ActorPhysics.Hosting.Storage;
+
+/// <summary>
+/// Outside Development, a node begins a new store only at an absolute path. A relative one leads to another place
+/// with the next release's folder or container, where the node would start empty and look healthy.
+/// </summary>
+internal static class NewStore
+{
+    /// <summary>Call it only if the path holds no data yet.</summary>
+    /// <param name="path">As the settings give it.</param>
+    /// <param name="services">The host's. A node without a .NET host has no environment, and is not refused.</param>
+    /// <param name="example">The line that mends the settings.</param>
+    /// <returns>Null if the store may begin there.</returns>
+    public static string? FindRefusal(string path, IServiceProvider? services, string example)
+    {
+        IHostEnvironment? environment = services?.GetService<IHostEnvironment>();
+        if (environment is null || environment.IsDevelopment() || Path.IsPathRooted(path))
+        {
+            return null;
+        }
+
+        return $"The node would start empty in {Path.GetFullPath(path)}, which depends on the current folder. "
+            + $"In the environment {environment.EnvironmentName}, give an absolute path on a disk that outlives "
+            + $"deployments, such as {example}. If the node has run before, name the place of its data. "
+            + "On a developer's machine, set DOTNET_ENVIRONMENT=Development instead.";
+    }
+}
