@@ -21,7 +21,17 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     }
 
     [Fact]
-    public void Our_packages_depend_on_each_other_by_exact_version() => Assert.Equal(["[0.0.0-packed]"], feed.ReadOwnRanges().Distinct());
+    public void Our_packages_depend_on_each_other_by_exact_version() =>
+        Assert.Equal(["[0.0.0-packed]"], feed.ReadRanges(PackedFeed.IsOurs).Distinct());
+
+    [Fact]
+    public void Our_packages_exclude_the_next_minor_release_of_Akka()
+    {
+        string[] ranges = [.. feed.ReadRanges(package => package.StartsWith("Akka", StringComparison.Ordinal))];
+
+        Assert.NotEmpty(ranges);
+        Assert.All(ranges, range => Assert.EndsWith("1.6.0)", range, StringComparison.Ordinal));
+    }
 
     [Fact]
     public async Task The_package_for_services_renames_a_member_with_or_without_the_using()

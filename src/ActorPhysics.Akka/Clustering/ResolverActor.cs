@@ -45,7 +45,9 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
         && Context.System.GetActorPhysics().Settings.StaysInMinority
         && !Context.System.Settings.Config.HasPath("akka.cluster.singleton.singleton-name");
 
-    public static string IdOf(UniqueAddress member) => FormattableString.Invariant($"{member.Address}#{member.Uid}");
+    /// <summary>The uid is an int in Akka.NET 1.5 and a long later. A compiled call would fit only one of them.</summary>
+    public static string IdOf(UniqueAddress member) =>
+        FormattableString.Invariant($"{member.Address}#{Read(member, nameof(UniqueAddress.Uid))}");
 
     /// <summary>Whether each group of a node can elect a leader and commit on these nodes alone.</summary>
     /// <param name="kept">Addresses as <c>host:port</c>.</param>

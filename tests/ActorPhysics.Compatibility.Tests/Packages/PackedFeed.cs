@@ -37,8 +37,8 @@ public sealed class PackedFeed : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    /// <summary>The ranges of versions by which our packages depend on each other.</summary>
-    internal IEnumerable<string> ReadOwnRanges()
+    /// <summary>The ranges of versions by which our packages depend on the wanted ones.</summary>
+    internal IEnumerable<string> ReadRanges(Func<string, bool> isWanted)
     {
         foreach (string file in Directory.GetFiles(Feed, "*.nupkg"))
         {
@@ -46,7 +46,7 @@ public sealed class PackedFeed : IAsyncLifetime
             using Stream manifest = package.Entries.Single(entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
             foreach (XElement dependency in XDocument.Load(manifest).Descendants().Where(each => each.Name.LocalName == "dependency"))
             {
-                if (IsOurs(dependency.Attribute("id")!.Value))
+                if (isWanted(dependency.Attribute("id")!.Value))
                 {
                     yield return dependency.Attribute("version")!.Value;
                 }
