@@ -1,6 +1,7 @@
 using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Compatibility.Tests.Features;
 using ActorPhysics.Compatibility.Tests.Scenario;
+using ActorPhysics.Compatibility.Tests.Work;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Compatibility.Tests;
@@ -13,6 +14,7 @@ public sealed class IntermediateReleaseTests : IDisposable
     private readonly ReleasedFeatureTests _features = new();
     private readonly ReleasedEntityTests _entities = new();
     private readonly ReleasedServiceTests _services = new();
+    private readonly ReleasedWorkTests _work = new();
 
     public static IEnumerable<object[]> DataSets => Release.BeforeLatest("0.2.0", DataSet.All.Select(set => set.Name));
 
@@ -23,6 +25,8 @@ public sealed class IntermediateReleaseTests : IDisposable
     public static IEnumerable<object[]> EntityStores => Release.BeforeLatest("0.3.0", EntityContents.Stores);
 
     public static TheoryData<string> Services => [.. Release.Since("0.4.0")[..^1]];
+
+    public static IEnumerable<object[]> Work => Release.BeforeLatest("0.5.0", WorkContents.Hosts);
 
     [Theory]
     [MemberData(nameof(DataSets))]
@@ -69,11 +73,22 @@ public sealed class IntermediateReleaseTests : IDisposable
     public Task An_archive_restores_its_last_point_and_an_earlier_time(string version) =>
         _services.An_archive_restores_its_last_point_and_an_earlier_time(version);
 
+    [Theory]
+    [MemberData(nameof(Work))]
+    public Task A_node_finishes_the_processes_the_job_the_schedule_and_the_split(string version, string host) =>
+        _work.A_node_finishes_the_processes_the_job_the_schedule_and_the_split(version, host);
+
+    [Theory]
+    [MemberData(nameof(Work))]
+    public Task An_encrypted_archive_with_a_differential_base_restores_all_of_that(string version, string host) =>
+        _work.An_encrypted_archive_with_a_differential_base_restores_all_of_that(version, host);
+
     public void Dispose()
     {
         _data.Dispose();
         _features.Dispose();
         _entities.Dispose();
         _services.Dispose();
+        _work.Dispose();
     }
 }

@@ -3,7 +3,7 @@ namespace ActorPhysics.Compatibility.Tests;
 /// <summary>The folders under Releases, each written by the release that it is named after.</summary>
 public static class Release
 {
-    private static readonly string Root = Path.Combine(AppContext.BaseDirectory, "Releases");
+    public static string Root { get; } = Path.Combine(AppContext.BaseDirectory, "Releases");
 
     public static IEnumerable<string> Versions => new DirectoryInfo(Root).EnumerateDirectories().Select(folder => folder.Name);
 

@@ -32,14 +32,16 @@ public sealed class ReleasedWorkTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;
     private readonly ArchiveKey _key = new();
 
-    public static IEnumerable<object[]> DataSets => Release.Since("0.5.0", Hosts);
+    public static IEnumerable<object[]> DataSets => Release.Combine([Release.Latest], Hosts);
+
+    public static IEnumerable<object[]> AllDataSets => Release.Since("0.5.0", Hosts);
 
     [Theory]
     [MemberData(nameof(DataSets))]
     public async Task A_node_finishes_the_processes_the_job_the_schedule_and_the_split(string version, string host)
     {
         WorkManifest manifest = await ExtractAsync(version, host);
-        await using var node = new WorkNode(host, _folder, manifest.FirstMeeting);
+        await using var node = new WorkNode(host, _folder, EntitiesFor(manifest.FirstMeeting));
 
         await node.StartAsync(SlowSplits);
         Handoff split = Assert.Single((await node.DescribeAsync()).Handoffs);
@@ -68,13 +70,13 @@ public sealed class ReleasedWorkTests : IDisposable
         await RestoreAsync(host, manifest, "latest", async node =>
         {
             await CheckShardsAsync(node, count: 3);
-            await ContinueHeldJobAsync(node);
+            await ContinueHeldJobAsync(node, version);
             await FinishWorkAsync(node, manifest, hasSplit: true);
         });
     }
 
     [Theory]
-    [MemberData(nameof(DataSets))]
+    [MemberData(nameof(AllDataSets))]
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_restore_of_an_earlier_time_repeats_the_later_erasure(string version, string host)
     {
@@ -83,18 +85,18 @@ public sealed class ReleasedWorkTests : IDisposable
         await RestoreAsync(host, manifest, $"{manifest.BeforeLastErasure:O}", async node =>
         {
             await CheckShardsAsync(node, count: 2);
-            await ContinueHeldJobAsync(node);
+            await ContinueHeldJobAsync(node, version);
             await FinishWorkAsync(node, manifest, hasSplit: false);
         });
     }
 
     [Theory]
-    [MemberData(nameof(DataSets))]
+    [MemberData(nameof(AllDataSets))]
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_node_continues_its_encrypted_archive(string version, string host)
     {
         WorkManifest manifest = await ExtractAsync(version, host);
-        await using (var upgraded = new WorkNode(host, _folder, manifest.FirstMeeting))
+        await using (var upgraded = new WorkNode(host, _folder, EntitiesFor(manifest.FirstMeeting)))
         {
             await upgraded.StartAsync(_key.ArchivingIn(_folder));
             await FinishWorkAsync(upgraded, manifest, hasSplit: true);
@@ -117,8 +119,13 @@ public sealed class ReleasedWorkTests : IDisposable
     }
 
     /// <summary>A job of 0.5.0 cannot repeat its idempotency keys, so it waits for an operator after a restore.</summary>
-    private static async Task ContinueHeldJobAsync(WorkNode node)
+    private static async Task ContinueHeldJobAsync(WorkNode node, string version)
     {
+        if (version != "0.5.0")
+        {
+            return;
+        }
+
         var held = new DeadLetterFilter { Reason = "would repeat their calls under other idempotency keys" };
         OutboxClient[] outboxes = [.. (await node.DescribeAsync()).Map.Shards.Select(shard => new OutboxClient(node.Client, shard.Group))];
 
@@ -208,7 +215,10 @@ public sealed class ReleasedWorkTests : IDisposable
     private async Task RestoreAsync(string host, WorkManifest manifest, string time, Func<WorkNode, Task> check)
     {
         string folder = Path.Combine(_folder, "restored");
-        await using var node = new WorkNode(host, folder, manifest.FirstMeeting) { Restore = (TemplateService.ArchiveIn(_folder), time) };
+        await using var node = new WorkNode(host, folder, EntitiesFor(manifest.FirstMeeting))
+        {
+            Restore = (TemplateService.ArchiveIn(_folder), time),
+        };
         await node.StartAsync(_key.ArchivingIn(folder));
         await check(node);
     }

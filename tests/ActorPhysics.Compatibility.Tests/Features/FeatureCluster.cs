@@ -36,6 +36,9 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
 
     public Action<StateMachineRegistry> RegisterEntities { get; init; } = EntityContents.Register;
 
+    /// <summary>Adds destinations beside <see cref="Cards"/>.</summary>
+    public Action<EffectDeliverers>? AddEffects { get; init; }
+
     /// <summary>HOCON that replaces the settings which both hosts share.</summary>
     public string Overrides { get; init; } = "";
 
@@ -121,6 +124,12 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
         }
     }
 
+    private EffectDeliverers AddDestinations(EffectDeliverers effects)
+    {
+        AddEffects?.Invoke(effects);
+        return Cards.AddTo(effects);
+    }
+
     private static string ByzantineGroupOf(int node, ByzantineKeys keys) =>
         $"actorphysics.groups = [ {{ id = {Contents.MainGroup.Value}, name = main, failure-model = byzantine, public-keys = {Quoted.Hocon(keys.PublicFile)}, signing-key = {Quoted.Hocon(keys.FileOf(node))} }} ]";
 
@@ -135,7 +144,7 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
             """);
         var machines = StateMachineRegistry.WithBuiltIns();
         Register(machines);
-        return new Node(options, machines, NullLoggerFactory.Instance, Clock, Cards.AddTo(new EffectDeliverers()));
+        return new Node(options, machines, NullLoggerFactory.Instance, Clock, AddDestinations(new EffectDeliverers()));
     }
 
     private ActorSystem SystemOf(int node)
@@ -160,6 +169,6 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
               coordinated-shutdown.run-by-actor-system-terminate = off
             }
             """);
-        return ActorSystem.Create(Name, BootstrapSetup.Create().WithConfig(config).WithActorPhysics(Register, effects => Cards.AddTo(effects)));
+        return ActorSystem.Create(Name, BootstrapSetup.Create().WithConfig(config).WithActorPhysics(Register, effects => AddDestinations(effects)));
     }
 }

@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Compatibility.Tests.Scenario;
@@ -35,6 +37,7 @@ internal static class Workload
 
         ulong last = await cluster.OpenSessionAsync(nonce: 2);
         await cluster.DepositAsync(last, 1, Last);
+        await EntityContents.UntilAsync(async () => !set.HasSpace || await HasSpaceAsync(cluster));
         for (int item = 1; set.HasSpace && item <= Items; item++)
         {
             await StockAsync(cluster, $"item-{item}", item);
@@ -54,6 +57,20 @@ internal static class Workload
         if (!outcome.IsCommitted)
         {
             throw new InvalidOperationException($"{outcome.Fate}: {outcome.Reason} {outcome.Detail}");
+        }
+    }
+
+    /// <summary>The config group creates the space some time after the start.</summary>
+    private static async Task<bool> HasSpaceAsync(Cluster cluster)
+    {
+        try
+        {
+            await cluster.Transactions.Begin().ReadAsync(Space, "total"u8.ToArray(), KvQueries.Get("total"));
+            return true;
+        }
+        catch (RequestRefusedException)
+        {
+            return false;
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Compatibility.Tests.Features;
@@ -32,12 +33,23 @@ internal static class WorkContents
 
     public static string NameOf(string host) => $"{host}-work";
 
+    /// <param name="firstMeeting">A whole minute. The schedule is due in its first three seconds, every year.</param>
+    public static Action<StateMachineRegistry> EntitiesFor(DateTimeOffset firstMeeting) => machines =>
+    {
+        string cron = $"0-2 {firstMeeting.Minute} {firstMeeting.Hour} {firstMeeting.Day} {firstMeeting.Month} *";
+        machines.AddEntity<Member>(Member.TypeName);
+        machines.AddEntity<Errand>(Errand.TypeName);
+        machines.AddEntity<BonusRun>(BonusRun.TypeName);
+        machines.AddEntity<Ballast>("ballast");
+        machines.AddSchedule<Member>("meetings", cron, "UTC", MeetingAt, catchUp: true);
+    };
+
     public static async Task WriteAsync(string host, string folder)
     {
         Office.IsClosed = true;
         var firstMeeting = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.AddSeconds(90).ToUnixTimeSeconds() / 60 * 60);
         using var key = new ArchiveKey();
-        await using var node = new WorkNode(host, folder, firstMeeting);
+        await using var node = new WorkNode(host, folder, EntitiesFor(firstMeeting));
         await node.StartAsync();
         await FillAsync(node);
 
@@ -69,6 +81,16 @@ internal static class WorkContents
 
     public static Task WaitForArchiveAsync(WorkNode node, string folder) =>
         TemplateService.WaitForArchiveAsync(folder, () => node.Entities.Get<Member>("traveller").AskAsync(new Note("passing")));
+
+    private static (string Id, object Message) MeetingAt(DateTimeOffset time)
+    {
+        if (time.Second > 0)
+        {
+            Build.FailInWriter();
+        }
+
+        return ($"minutes-{time.Year}", new Note($"meeting {time.Second}"));
+    }
 
     private static Task WaitForBasesAsync(string folder, int count)
     {

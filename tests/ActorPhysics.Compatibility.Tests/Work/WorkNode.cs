@@ -5,6 +5,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Compatibility.Tests.Features;
 using ActorPhysics.Compatibility.Tests.Service;
+using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;
 using Akka.Actor;
@@ -12,20 +13,26 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Compatibility.Tests.Work;
 
-/// <summary>A single node of either host with the entities of <see cref="WorkContents"/>.</summary>
-/// <param name="firstMeeting">A whole minute. The schedule is due in its first three seconds, every year.</param>
-internal sealed class WorkNode(string host, string folder, DateTimeOffset firstMeeting) : IAsyncDisposable
+/// <summary>A single node of either host.</summary>
+internal sealed class WorkNode(string host, string folder, Action<StateMachineRegistry> register) : IAsyncDisposable
 {
     public const string Template = "template";
     public const string Standalone = "standalone";
     public const string Space = "entities";
 
     private readonly CardService _cards = new();
+    private readonly int _clientPort = LoopbackPorts.Find(1)[0];
     private FeatureCluster? _standalone;
     private TemplateService? _template;
 
     /// <summary>An archive and the time to restore; null to open the data in the folder.</summary>
     public (string Archive, string Time)? Restore { get; init; }
+
+    /// <summary>Adds destinations beside <see cref="Cards"/>.</summary>
+    public Action<EffectDeliverers>? AddEffects { get; init; }
+
+    /// <summary>Where the command line reaches the node.</summary>
+    public string ClientAddress => _standalone?.ContactPoints.Single() ?? $"127.0.0.1:{_clientPort}";
 
     public EntityClient Entities => _standalone?.Entities ?? _template!.Entities;
 
@@ -63,16 +70,6 @@ internal sealed class WorkNode(string host, string folder, DateTimeOffset firstM
         _template = null;
     }
 
-    private static (string Id, object Message) MeetingAt(DateTimeOffset time)
-    {
-        if (time.Second > 0)
-        {
-            Build.FailInWriter();
-        }
-
-        return ($"minutes-{time.Year}", new Note($"meeting {time.Second}"));
-    }
-
     private async Task StartTemplateAsync(string hocon)
     {
         const string SmallFiles = "actorphysics.wal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }";
@@ -83,7 +80,9 @@ internal sealed class WorkNode(string host, string folder, DateTimeOffset firstM
             physics.DataDirectory = Path.Combine(folder, "node");
             physics.RestoreFrom = Restore?.Archive;
             physics.RestoreTo = Restore?.Time;
-            physics.ConfigureMachines((machines, _) => Register(machines));
+            physics.ClientAddress = ClientAddress;
+            physics.ConfigureMachines((machines, _) => register(machines));
+            physics.ConfigureEffects((effects, _) => AddEffects?.Invoke(effects));
             physics.ConfigureEffects((effects, _) => _cards.AddTo(effects));
         }
     }
@@ -95,17 +94,12 @@ internal sealed class WorkNode(string host, string folder, DateTimeOffset firstM
             hocon += $"\nactorphysics.cluster {{ restore-from = {Quoted.Hocon(archive)}, restore-to = \"{time}\" }}";
         }
 
-        _standalone = new FeatureCluster(new FeatureSet("write-ahead", HasEntities: true), folder) { RegisterEntities = Register, Overrides = hocon };
+        _standalone = new FeatureCluster(new FeatureSet("write-ahead", HasEntities: true), folder)
+        {
+            RegisterEntities = register,
+            AddEffects = AddEffects,
+            Overrides = hocon,
+        };
         return _standalone.StartAsync();
-    }
-
-    private void Register(StateMachineRegistry machines)
-    {
-        string cron = $"0-2 {firstMeeting.Minute} {firstMeeting.Hour} {firstMeeting.Day} {firstMeeting.Month} *";
-        machines.AddEntity<Member>(Member.TypeName);
-        machines.AddEntity<Errand>(Errand.TypeName);
-        machines.AddEntity<BonusRun>(BonusRun.TypeName);
-        machines.AddEntity<Ballast>("ballast");
-        machines.AddSchedule<Member>("meetings", cron, "UTC", MeetingAt, catchUp: true);
     }
 }
