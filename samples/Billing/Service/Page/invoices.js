@@ -25,17 +25,31 @@ function show(id, invoice) {
   texts.forEach((text, column) => row.children[column].textContent = text);
 }
 
-const events = new EventSource("invoice-changes");
-events.addEventListener("reset", () => invoices.replaceChildren());
-events.onopen = () => status.textContent = "";
-events.onerror = () => status.textContent = "Reconnecting…";
-events.onmessage = (/** @type {MessageEvent<string>} */ event) => {
+/** @param {MessageEvent<string>} event */
+function showChange(event) {
   const { id, state } = /** @type {{ id: string, state: Invoice | null }} */ (JSON.parse(event.data));
   if (state) {
     show(id, state);
   } else {
     document.getElementById(id)?.remove();
   }
-};
+}
+
+function follow() {
+  const events = new EventSource("invoice-changes");
+  events.addEventListener("reset", () => invoices.replaceChildren());
+  events.onopen = () => status.textContent = "";
+  events.onmessage = showChange;
+  events.onerror = () => {
+    status.textContent = "Reconnecting…";
+
+    // A browser reconnects by itself, but not after a status such as a proxy's 502.
+    if (events.readyState === EventSource.CLOSED) {
+      setTimeout(follow, 1000);
+    }
+  };
+}
+
+follow();
 
 export {};
