@@ -44,6 +44,12 @@ public sealed record DestinationPolicy
     /// </summary>
     public bool? LogsAttempts { get; init; }
 
+    /// <summary>
+    /// Whether its calls and effects wait for an operator after a restore or a forced recovery. By default they do.
+    /// See docs/operations/backup.md.
+    /// </summary>
+    public AfterRewind? AfterRewind { get; init; }
+
     /// <summary>What is wrong with the name of a policy; null if nothing is.</summary>
     [Experimental("APINTERNAL")]
     public static string? MistakeInName(string destination) => destination.StartsWith('$') && !OwedQueues.IsOfEntities(destination)
@@ -61,6 +67,7 @@ public sealed record DestinationPolicy
         { MaxBackoff: { TotalMilliseconds: < 1 } or { TotalDays: > 1 } } => $"{nameof(MaxBackoff)} must be from 1 ms to 1 d",
         { MaxAttempts: < 1 or > 1_000_000 } => $"{nameof(MaxAttempts)} must be from 1 to 1,000,000",
         { MaxBacklog: < 1 or > 1_000_000_000 } => $"{nameof(MaxBacklog)} must be from 1 to 1,000,000,000",
+        { AfterRewind: { } after } when !Enum.IsDefined(after) => $"{nameof(AfterRewind)} must be Hold or Send",
         _ when MinBackoff > MaxBackoff => $"{nameof(MinBackoff)} must not be longer than {nameof(MaxBackoff)}",
         _ => null,
     };

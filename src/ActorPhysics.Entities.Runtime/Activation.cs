@@ -274,6 +274,11 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             {
                 EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, "this replica no longer leads"));
             }
+            else if (FirstRaise.IsAwaitedBy(replica))
+            {
+                _timeout = shard.Loop.SetTimer(shard.Loop.Now + FirstRaise.Pause, this, tag: 0);
+                return;
+            }
             else if (_calls[0].Call.Load is { Transaction: not 0 } && AwaitsImport(replica))
             {
                 EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Refused, Names.AwaitsImport));

@@ -98,6 +98,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         {
             SharesKeys = true,
             TakesEffectSalt = engine.EffectSalt.HasEffects,
+            RenewsEffectSalt = engine.EffectSalt.HasEffects,
             TakesControls = true,
         };
     }
@@ -118,12 +119,37 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     /// <summary>Logs a higher machine version once every member has reported it.</summary>
     public void RaiseVersionIfSupported()
     {
-        if (!engine.State.AwaitsRaise || engine.Role != LineRole.Leader || engine.Halt is not null || ports.Clock.Now < _nextRaise)
+        if (engine.State.AwaitsRaise)
+        {
+            RaiseVersionFor(MembersWithState);
+        }
+    }
+
+    /// <summary>
+    /// Raises the version of a group that holds nothing yet, without waiting for a founder that is out of reach. If that
+    /// has an older build, its replica halts until it is upgraded.
+    /// </summary>
+    /// <returns>False if a member that can be reached supports no higher version.</returns>
+    public bool TryRaiseFirstVersion()
+    {
+        int current = engine.State.MachineVersion;
+        if (MembersWithState.Any(member => _peers.ContainsKey(member.Replica) && VersionOn(member) <= current))
+        {
+            return false;
+        }
+
+        RaiseVersionFor(MembersWithState.Where(member => !IsOutOfReach(member)));
+        return true;
+    }
+
+    private void RaiseVersionFor(IEnumerable<Member> members)
+    {
+        if (engine.Role != LineRole.Leader || engine.Halt is not null || ports.Clock.Now < _nextRaise)
         {
             return;
         }
 
-        int supported = MembersWithState.Select(VersionOn).Append(engine.State.Definition.Version).Min();
+        int supported = members.Select(VersionOn).Append(engine.State.Definition.Version).Min();
         if (supported > engine.State.MachineVersion)
         {
             _nextRaise = ports.Clock.Now + RetryPause;

@@ -158,7 +158,7 @@ public sealed class ReplicaEngine
         if (Role == LineRole.Leader && !(IsPaused && kind is CommandKind.NoteTime or CommandKind.RewindTime))
         {
             var batch = new CommandBatchWriter();
-            batch.Add(new CommandView { Kind = kind, Payload = payload, EffectSalt = EffectSalt.ForNextCommand() });
+            batch.Add(EffectSalt.AddTo(new CommandView { Kind = kind, Payload = payload }));
             ReadOnlyMemory<byte> commands = Results is null ? batch.Take() : batch.Take(Results.Offer());
             StepWithDigests(new WriteRequested(_ports.Clock.Now, _ports.Clock.WallTime, commands, [EffectInterpreter.Unanswered])
             {

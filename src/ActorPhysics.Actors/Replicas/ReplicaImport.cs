@@ -98,6 +98,12 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         Fit(state);
         state.BeginRestored(generation, former);
         string inputs = $"{founding.Incarnation} {FoundingText.Of(founding)}";
+        if (state.Queues.CanHaveEffects)
+        {
+            // Release 0.6.0 imports the same backup without the hold, so its replicas must not join these.
+            inputs += " rewound";
+        }
+
         if (IsHeld)
         {
             state.Queues.Hold();

@@ -28,7 +28,7 @@ internal sealed class CommandApplier(StateContents state, CommandInspector inspe
         while (reader.TryRead(out CommandView command))
         {
             using var meter = StepMeter.Start(state, command.Kind);
-            state.Parts.Outbox.OfferSalt(command.EffectSalt);
+            TakeSalt(command);
 
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
             ApplyContext context = ContextOf(at, reader.Ordinal);
@@ -47,6 +47,18 @@ internal sealed class CommandApplier(StateContents state, CommandInspector inspe
 
             queues.AdoptOutbox(context);
             DigestOutcome(command, results[reader.Ordinal]);
+        }
+    }
+
+    private void TakeSalt(in CommandView command)
+    {
+        if (command.RenewsSalt)
+        {
+            state.Parts.Outbox.RenewSalt(command.EffectSalt, state.Transactions?.Prepared ?? []);
+        }
+        else
+        {
+            state.Parts.Outbox.OfferSalt(command.EffectSalt);
         }
     }
 

@@ -67,7 +67,10 @@ internal sealed class GroupQueues(StateContents state)
     }
 
     /// <summary>Pauses every queue of a restored group, until an operator resumes it.</summary>
-    public void Hold() => SetPauses(PausedQueues.All);
+    public void Hold() => SetPauses(PausedQueues.All.Rewound());
+
+    /// <summary>Holds every destination of a group whose lost history may have delivered what it owes.</summary>
+    public void HoldDestinations() => SetPauses(state.Outbox.Paused.Rewound());
 
     public CommandStatus Obey(in ApplyContext context, in CommandView command, AppliedBatch results)
     {
@@ -149,7 +152,7 @@ internal sealed class GroupQueues(StateContents state)
                 return CommandStatus.Refused;
             case SetPaused { Queue: null, IsPaused: true }
                 when ImportMarks.HoldMessages(state.Outbox.Paused) && _owing?.KeepsImportHoldAt(state.MachineVersion) == true:
-                SetPauses(ImportMarks.AllWithHold);
+                SetPauses(ImportMarks.AllWithHold with { Released = state.Outbox.Paused.Released });
                 return CommandStatus.Applied;
             case SetPaused pause:
                 SetPauses(pause.ApplyTo(state.Outbox.Paused));

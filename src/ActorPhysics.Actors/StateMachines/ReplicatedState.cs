@@ -354,6 +354,7 @@ public sealed class ReplicatedState
     {
         BeginAnew(generation);
         Rows?.BeginAnew(generation);
+        Queues.HoldDestinations();
         (Machine as IRestoreAware)?.OnRestored(MachineVersion);
         if (Transactions is { Prepared.Count: > 0 })
         {

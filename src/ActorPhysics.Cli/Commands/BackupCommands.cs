@@ -80,7 +80,7 @@ internal static class BackupCommands
         };
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
-        var hold = new Option<bool>("--hold") { Description = "Start with timers, calls and effects paused, until 'outbox resume --all'." };
+        var hold = new Option<bool>("--hold") { Description = "Pause the timers too, and not only the calls and effects, until 'outbox resume --all'." };
         var verify = new Option<bool>("--verify") { Description = "Only check the file, and list its groups and spaces." };
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
@@ -200,7 +200,8 @@ internal static class BackupCommands
             Console.WriteLine(isHeld
                 ? "It starts with timers, calls and effects paused. "
                     + "Check them with 'actorphysics outbox', then run 'actorphysics outbox resume --all'."
-                : "Its timers, calls and effects go on as soon as it starts. To check them first, restore with --hold instead.");
+                : "Its timers go on as soon as it starts, but its calls and effects wait. "
+                    + "Check them with 'actorphysics outbox', then run 'actorphysics outbox resume --all'.");
         }
 
         return ExitCodes.Done;

@@ -64,6 +64,7 @@ internal static class OutboxCommand
                 ["pending"] = page.PendingCount,
                 ["dead"] = page.DeadCount,
                 ["held"] = page.IsHeld,
+                ["awaitsRelease"] = page.Paused.Released is not null,
                 ["queues"] = JsonText.ArrayOf(page.Queues, queue => ToJson(queue, now)),
                 ["effects"] = effects,
                 ["running"] = JsonText.ArrayOf(page.Running, RunningCalls.ToJson),
@@ -75,6 +76,14 @@ internal static class OutboxCommand
         if (page.IsHeld)
         {
             Console.WriteLine("held: timers, calls and effects are paused, unless resumed by name, until 'actorphysics outbox resume --all'");
+        }
+
+        if (page is { IsHeld: false, Paused.Released: { } released })
+        {
+            string except = released.IsEmpty ? "" : $", except those to {string.Join(", ", released)},";
+            Console.WriteLine(TerminalText.Escape(
+                $"held: after a restore or a forced recovery, calls and effects{except} wait for "
+                + "'actorphysics outbox resume --all'"));
         }
 
         if (ImportMarks.HoldMessages(page.Paused))

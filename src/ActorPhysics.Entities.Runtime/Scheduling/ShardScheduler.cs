@@ -40,6 +40,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     // What the last plan saw.
     private (EntityTables? Tables, long Revision, PausedQueues? Paused, bool CanLog, KeyOwnership? Keys) _seen;
+    private PausedQueues _paused = PausedQueues.None;
     private TimerHandle _timer;
     private bool _isPosted;
 
@@ -186,9 +187,10 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             _runtime.Attempts.InterruptUnlogged(_replica.Group, attempt => !keys.Owns(attempt.Owner));
         }
 
+        _paused = _replica.Outbox.Paused == _seen.Paused ? _paused : _node.Policies.InForce(_replica.Outbox.Paused);
         _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused, CanLog, _replica.Ownership);
         DeclareAtMostOnce(term, tables);
-        var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
+        var view = new ShardView(tables, _paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             HasLegacyKeys = _replica.Engine.State.MachineVersion < EntityRequests.KeptStateVersion,
             ForgetsSkippedPeriods = _replica.Engine.State.MachineVersion < EntityRequests.SkippedPeriodsVersion,

@@ -38,13 +38,14 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         }
 
         LogTime now = node.Clock.WallTime;
-        ImmutableArray<QueueStatus> queues = OwedWork.ReadQueues(replica, now);
+        PausedQueues paused = node.Policies.InForce(replica.Outbox.Paused);
+        ImmutableArray<QueueStatus> queues = paused.Describe(OwedWork.ReadQueues(replica, now));
         if (replica.Engine.State.Queues.AreStored && queues.Any(HasCalls) && node.Entities is { } entities)
         {
             queues = replica.ReadState<ImmutableArray<QueueStatus>?>(_ => WithDelays(queues, entities.CallsOf(replica))) ?? queues;
         }
 
-        return new Backlog(queues, replica.Outbox.Paused, now)
+        return new Backlog(queues, paused, now)
         {
             HasNoRoomForDead = replica.Outbox.Dead.Count >= OutboxState.MostDead,
             Unsettled = queues.Any(queue => queue.Name == OwedQueues.Erasures) ? replica.ReadState(ReadUnsettled) ?? [] : [],
@@ -61,11 +62,18 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         string[] named = [.. Paused.Names.Where(name => name != OwedQueues.Timers || !ImportMarks.OwnTimers(Paused))];
         string?[] notices =
         [
-            Import(), Pauses(named), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness),
-            Erasures(), DeadLetters(),
+            Import(), Pauses(named), Releases(destinations), UnknownDestinations(destinations), Fullness(full),
+            .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters(),
         ];
         return [.. notices.OfType<string>()];
     }
+
+    /// <summary>The destinations, of the node or with pending items, that a restore or a forced recovery holds.</summary>
+    public string[] FindHeld(string[] destinations) =>
+    [
+        .. All.Where(queue => queue.Pending > 0).Select(queue => queue.Name)
+            .Union(destinations, StringComparer.Ordinal).Where(Paused.AwaitsRelease),
+    ];
 
     private static bool HasCalls(QueueStatus queue) => queue is { Pending: > 0, IsPaused: false } && !OwedQueues.IsOfEntities(queue.Name);
 
@@ -97,6 +105,13 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         true => $"It is held: its timers, calls and effects are paused{(names is [] ? "" : $", except {Few(names)}")}. "
             + "'actorphysics outbox resume --all' lets them go on. After a restore, first compare them with the receivers' records.",
     };
+
+    /// <summary>A pause of all queues has a notice of its own, with the same remedy.</summary>
+    private string? Releases(string[] destinations) => !Paused.ByDefault && FindHeld(destinations) is [_, ..] held
+        ? $"Delivery to {Few(held)} is held after a restore or a forced recovery, because the lost history may have "
+            + "made these calls. Compare 'actorphysics outbox' with the receivers' records, and then run "
+            + "'actorphysics outbox resume --all'."
+        : null;
 
     private string? UnknownDestinations(string[] known)
     {

@@ -23,7 +23,7 @@ internal sealed record QueueGauges(ImmutableArray<QueueStatus> Led, bool IsAnyHe
         ImmutableArray<QueueStatus> queues = QueueStatus.Sum(backlogs.SelectMany(backlog => backlog.All).Concat(known));
         return new QueueGauges(
             [.. queues.OrderByDescending(queue => queue.Pending + queue.Dead).Take(MaxQueues)],
-            backlogs.Any(backlog => backlog.Paused.ByDefault),
+            backlogs.Any(backlog => backlog.Paused.ByDefault || backlog.FindHeld(node.Destinations) is not []),
             node.Clock.WallTime);
     }
 
@@ -38,7 +38,7 @@ internal sealed record QueueGauges(ImmutableArray<QueueStatus> Led, bool IsAnyHe
             "actorphysics.outbox.held",
             IEnumerable<Measurement<double>> () => read() is { } sample ? [new(sample.IsAnyHeld ? 1 : 0)] : [],
             "{node}",
-            "1 while a group that the node leads has all its queues paused.");
+            "1 while a group that the node leads has all its queues paused, or holds calls after a restore.");
 
         void Add(string name, string unit, string description, Func<QueueStatus, LogTime, double> value) =>
             meter.CreateObservableGauge($"actorphysics.queue.{name}", () => read()?.Measure(value) ?? [], unit, description);

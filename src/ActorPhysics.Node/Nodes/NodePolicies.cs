@@ -24,7 +24,10 @@ internal static partial class NodePolicies
         }
 
         // A node does not know where other groups are led. It counts every node, so that the shares never add up to more than the rate.
-        return new DestinationPolicies(queue => named.GetValueOrDefault(queue, defaults), () => node.Directory.Nodes.Length);
+        return new DestinationPolicies(queue => named.GetValueOrDefault(queue, defaults), () => node.Directory.Nodes.Length)
+        {
+            SentAfterRewind = [.. named.Where(each => each.Value.SendsAfterRewind).Select(each => each.Key)],
+        };
     }
 
     public static Dictionary<string, OutboxPolicy> Merge(
@@ -63,5 +66,6 @@ internal static partial class NodePolicies
         MostBacklog = own.MaxBacklog ?? inherited.MostBacklog,
         ProxyRetries = own.ProxyRetries ?? inherited.ProxyRetries,
         WantsLoggedAttempts = own.LogsAttempts ?? inherited.WantsLoggedAttempts,
+        SendsAfterRewind = own.AfterRewind is { } after ? after == AfterRewind.Send : inherited.SendsAfterRewind,
     };
 }

@@ -354,6 +354,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return refusal;
         }
 
+        page = page with { Paused = group.Node.Policies.InForce(page.Paused) };
         if (replica is { KeepsState: true, Engine.State.Queues.AreStored: true } && page.PendingCount > 0)
         {
             page = page with { Running = [.. replica.ReadState(_ => group.Node.Entities?.CallsOf(replica).ListRunning(owner, limit)) ?? []] };

@@ -30,6 +30,9 @@ internal readonly record struct HostReport(int MachineVersion, bool LacksMemory,
     /// <summary>Whether it can apply a salt for the keys of effects. False also for a machine that has no effects.</summary>
     public bool TakesEffectSalt { get; init; }
 
+    /// <summary>Whether it can apply a salt that replaces the one before it. Releases up to 0.6.0 cannot.</summary>
+    public bool RenewsEffectSalt { get; init; }
+
     /// <summary>Whether it can apply the commands that pause an outbox and that set the log's time back.</summary>
     public bool TakesControls { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Outbox;
@@ -19,7 +20,13 @@ internal sealed class DestinationPolicies(Func<string, OutboxPolicy> policyOf, F
         return new DestinationPolicies(_ => policy, static () => 1);
     }
 
+    /// <summary>The destinations that need no release after a restore or a forced recovery.</summary>
+    public ImmutableArray<string> SentAfterRewind { get; init; } = [];
+
     public OutboxPolicy Of(string queue) => policyOf(queue);
+
+    /// <summary>The queues in which this node begins no attempt, given those that a group has stored.</summary>
+    public PausedQueues InForce(PausedQueues stored) => stored.Releasing(SentAfterRewind);
 
     /// <summary>Returns the time at which the caller may begin one attempt. Callers are served in the order of their reservations.</summary>
     public MonotonicTime Reserve(string queue, MonotonicTime now)

@@ -24,7 +24,7 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
 
     /// <summary>Why a group with these pauses does not take it; null if it does.</summary>
     public string? ObjectionIn(PausedQueues paused) =>
-        Mistake ?? (ApplyTo(paused).Exceptions.Count > Math.Max(MaxNames, paused.Exceptions.Count)
+        Mistake ?? (CountNames(ApplyTo(paused)) > Math.Max(MaxNames, CountNames(paused))
             ? $"A group keeps the names of at most {MaxNames} paused or resumed queues. Pause or resume all of them instead."
             : null);
 
@@ -35,12 +35,18 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
             return paused.With(Queue, IsPaused);
         }
 
-        return IsPaused ? PausedQueues.All : PausedQueues.None;
+        return IsPaused ? PausedQueues.All with { Released = paused.Released } : PausedQueues.None;
     }
 
-    public bool IsInForce(PausedQueues paused) => Queue is null
-        ? paused.ByDefault == IsPaused && paused.Exceptions.All(name => IsPaused && name == ImportMarks.Hold)
-        : paused.Contains(Queue) == IsPaused;
+    public bool IsInForce(PausedQueues paused) => (Queue, IsPaused) switch
+    {
+        (null, true) => paused.ByDefault && paused.Exceptions.All(name => name == ImportMarks.Hold),
+        (null, false) => paused.IsEmpty,
+        (_, true) => paused.IsPausedByOperator(Queue),
+        (_, false) => !paused.Contains(Queue),
+    };
+
+    private static int CountNames(PausedQueues paused) => Math.Max(paused.Exceptions.Count, paused.Released?.Count ?? 0);
 }
 
 /// <summary>Requeues or drops one page of the dead letters that a filter chooses.</summary>

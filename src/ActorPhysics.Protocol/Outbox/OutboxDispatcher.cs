@@ -151,7 +151,7 @@ public sealed class OutboxDispatcher
         }
 
         _seen = state.Next;
-        _paused = state.Paused;
+        _paused = _policies.InForce(state.Paused);
     }
 
     private void Take(OwedEffect owed, MonotonicTime now)

@@ -43,6 +43,9 @@ public sealed record OutboxPolicy
     /// <summary>Whether a proxy on the way may send a request more than once.</summary>
     internal bool ProxyRetries { get; init; }
 
+    /// <summary>Whether attempts go on after a restore or a forced recovery, without an operator's release.</summary>
+    internal bool SendsAfterRewind { get; init; }
+
     /// <summary>Null leaves it to the time-out.</summary>
     internal bool? WantsLoggedAttempts { get; init; }
 

@@ -56,6 +56,12 @@ public sealed record OutboxState
     /// <summary>A random number that sets the ids of effects apart from those of every other cluster, from that entry on. It never changes.</summary>
     internal (LogIndex From, ulong Value)? Salt { get; init; }
 
+    /// <summary>
+    /// The salts of the leaders' runs, oldest first. Each replaces <see cref="Salt"/> and the one before it from its
+    /// entry on. All but the last are kept only for the transactions that were prepared under them.
+    /// </summary>
+    internal ImmutableArray<(LogIndex From, ulong Value)> RunSalts { get; init; } = [];
+
     /// <summary>It holds for the work that a machine keeps in its own store too.</summary>
     internal PausedQueues Paused { get; init; } = PausedQueues.None;
 

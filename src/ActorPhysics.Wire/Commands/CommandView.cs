@@ -13,6 +13,7 @@ public readonly ref struct CommandView
     // Part of the encoded kind, so that an older build halts at such a command. It would skip a field, and vote differently.
     private const uint SharingBit = 64;
     private const uint SaltBit = 128;
+    private const uint RenewalBit = 256;
 
     /// <summary>The session's id, or the nonce of an open command.</summary>
     public SessionId Session { get; init; }
@@ -29,8 +30,11 @@ public readonly ref struct CommandView
     /// <summary>Set by the leader on an <c>Execute</c> or <c>Prepare</c>: its adds without a result may share their keys.</summary>
     internal bool SharesKeys { get; init; }
 
-    /// <summary>Set by the leader until the group has a salt for the keys of its effects; otherwise 0.</summary>
+    /// <summary>Set by the leader until the group has its salt for the keys of effects; otherwise 0.</summary>
     internal ulong EffectSalt { get; init; }
+
+    /// <summary>Whether <see cref="EffectSalt"/> replaces the group's salt. Otherwise only a group without one takes it.</summary>
+    internal bool RenewsSalt { get; init; }
 
     /// <summary>The nonce of an open command.</summary>
     public SessionNonce Nonce => new(Session.Value);
@@ -61,8 +65,8 @@ public readonly ref struct CommandView
             }
         }
 
-        bool hasSalt = salt != 0 && (kind & SaltBit) != 0;
-        kind ^= hasSalt ? SaltBit : 0;
+        uint saltBits = salt == 0 ? 0 : kind & (SaltBit | RenewalBit);
+        kind ^= saltBits;
         bool sharesKeys = (CommandKind)(kind ^ SharingBit) is CommandKind.Execute or CommandKind.Prepare;
         kind ^= sharesKeys ? SharingBit : 0;
         command = new CommandView
@@ -74,7 +78,8 @@ public readonly ref struct CommandView
             Payload = payload,
             IsValidated = isValidated,
             SharesKeys = sharesKeys,
-            EffectSalt = hasSalt ? salt : 0,
+            EffectSalt = saltBits == 0 ? 0 : salt,
+            RenewsSalt = (saltBits & RenewalBit) != 0,
         };
         refusal = reader.Failed ? "The command is malformed."
             : kind > (uint)CommandKind.TakeRows ? $"Command kind {kind} is unknown."
@@ -101,7 +106,9 @@ public readonly ref struct CommandView
             sink.UInt64(2, message.Sequence.Value);
             sink.UInt64(3, message.CompletedThrough.Value);
             sink.Bytes(4, message.Payload);
-            sink.UInt64(5, (uint)message.Kind | (message.SharesKeys ? SharingBit : 0) | (message.EffectSalt != 0 ? SaltBit : 0));
+            uint saltBit = message.RenewsSalt ? RenewalBit : SaltBit;
+            uint flags = (message.SharesKeys ? SharingBit : 0) | (message.EffectSalt != 0 ? saltBit : 0);
+            sink.UInt64(5, (uint)message.Kind | flags);
             sink.UInt64(6, message.IsValidated ? 1u : 0u);
             sink.Fixed64(8, message.EffectSalt);
         }

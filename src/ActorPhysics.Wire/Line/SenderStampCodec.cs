@@ -28,6 +28,7 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
         sink.UInt64(12, message.Host.TakesEffectSalt ? 1u : 0u);
         sink.UInt64(13, message.Host.TakesControls ? 1u : 0u);
         sink.UInt64(14, message.WallClock.UnixMilliseconds);
+        sink.UInt64(15, message.Host.RenewsEffectSalt ? 1u : 0u);
     }
 
     public static Protos.SenderStamp? ToMessage(in SenderStamp stamp) =>
@@ -84,6 +85,9 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
                     break;
                 case 14:
                     wallClock = fields.UInt64();
+                    break;
+                case 15:
+                    host = host with { RenewsEffectSalt = fields.Bool() };
                     break;
                 default:
                     fields.Skip();

@@ -106,7 +106,8 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
     public byte[] Encode()
     {
         var message = new Protos.OutboxPage { Pending = (ulong)PendingCount, Dead = (ulong)DeadCount, HasNoEffects = HasNoEffects };
-        message.Paused = Paused.IsEmpty ? null : OutboxMapping.ToMessage(Paused);
+        message.Paused = OutboxMapping.ToMessage(Paused);
+        message.Hold = OutboxMapping.HoldOf(Paused);
         message.Queues.Add(Queues.Select(OutboxMapping.ToMessage));
         message.PendingEffects.Add(Pending.Select(OutboxMapping.ToMessage));
         message.Running.Add(Running.Select(call => call.ToMessage()));
@@ -129,7 +130,7 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
             return false;
         }
 
-        PausedQueues paused = OutboxMapping.FromMessage(message.Paused);
+        PausedQueues paused = OutboxMapping.FromMessage(message.Paused, message.Hold);
         page = new OutboxPage((long)message.Pending, (long)message.Dead, [.. pending.OfType<OwedEffect>()], [.. dead.OfType<DeadEffect>()])
         {
             Queues = paused.Describe(message.Queues.Select(OutboxMapping.FromMessage)),

@@ -24,6 +24,12 @@ public static class OutboxFormat
             new Protos.OutboxItem { Salt = new Protos.EffectSalt { FromIndex = salt.From.Value, Value = salt.Value } }.WriteDelimitedTo(output);
         }
 
+        foreach ((LogIndex from, ulong value) in outbox.RunSalts)
+        {
+            var runSalt = new Protos.EffectSalt { FromIndex = from.Value, Value = value };
+            new Protos.OutboxItem { RunSalt = runSalt }.WriteDelimitedTo(output);
+        }
+
         Write(outbox.Paused, output);
         foreach (OwedEffect owed in outbox.Pending.Values)
         {
@@ -64,7 +70,8 @@ public static class OutboxFormat
             return OutboxState.Restore(items.Owed, items.Dead, header.Next, new ConfigEpoch(header.Generation), runs) with
             {
                 Salt = items.Salt is { } salt ? (new LogIndex(salt.FromIndex), salt.Value) : null,
-                Paused = OutboxMapping.FromMessage(items.Paused),
+                RunSalts = [.. items.RunSalts.Select(each => (new LogIndex(each.FromIndex), each.Value))],
+                Paused = items.Paused,
                 Former = [.. header.Former.Select(former => (new LogIndex(former.Through), new GroupIncarnation(former.Incarnation)))],
             };
         }
@@ -81,16 +88,21 @@ public static class OutboxFormat
     /// <summary>Writes nothing while no queue is paused, so that earlier releases can still read the outbox.</summary>
     internal static void Write(PausedQueues paused, Stream output)
     {
-        if (!paused.IsEmpty)
+        if (OutboxMapping.ToMessage(paused) is { } pauses)
         {
-            new Protos.OutboxItem { Paused = OutboxMapping.ToMessage(paused) }.WriteDelimitedTo(output);
+            new Protos.OutboxItem { Paused = pauses }.WriteDelimitedTo(output);
+        }
+
+        if (OutboxMapping.HoldOf(paused) is { } hold)
+        {
+            new Protos.OutboxItem { Hold = hold }.WriteDelimitedTo(output);
         }
     }
 
     internal static (ImmutableArray<OutboundEffect> Moving, ImmutableArray<DeadEffect> Dead) ReadMoving(Stream input, out PausedQueues paused)
     {
         Items items = ReadItems(input);
-        paused = OutboxMapping.FromMessage(items.Paused);
+        paused = items.Paused;
         return items.Header is null && items.Owed.Length == 0 ? (items.Moving, items.Dead) : throw new InvalidDataException("A whole outbox came where a part was to come.");
     }
 
@@ -98,7 +110,9 @@ public static class OutboxFormat
     {
         Protos.OutboxHeader? header = null;
         Protos.EffectSalt? salt = null;
+        List<Protos.EffectSalt> runSalts = [];
         Protos.PausedQueues? paused = null;
+        Protos.RewindHold? hold = null;
         ImmutableArray<OwedEffect>.Builder owed = ImmutableArray.CreateBuilder<OwedEffect>();
         ImmutableArray<DeadEffect>.Builder dead = ImmutableArray.CreateBuilder<DeadEffect>();
         ImmutableArray<OutboundEffect>.Builder moving = ImmutableArray.CreateBuilder<OutboundEffect>();
@@ -114,6 +128,12 @@ public static class OutboxFormat
                         break;
                     case Protos.OutboxItem.ItemOneofCase.Salt when header is not null && salt is null:
                         salt = item.Salt;
+                        break;
+                    case Protos.OutboxItem.ItemOneofCase.RunSalt when header is not null:
+                        runSalts.Add(item.RunSalt);
+                        break;
+                    case Protos.OutboxItem.ItemOneofCase.Hold when hold is null:
+                        hold = item.Hold;
                         break;
                     case Protos.OutboxItem.ItemOneofCase.Paused when paused is null:
                         paused = item.Paused;
@@ -137,7 +157,8 @@ public static class OutboxFormat
             throw new InvalidDataException("The outbox is damaged.", fault);
         }
 
-        return new Items(header, salt, paused, owed.ToImmutable(), dead.ToImmutable(), moving.ToImmutable());
+        PausedQueues pauses = OutboxMapping.FromMessage(paused, hold);
+        return new Items(header, salt, runSalts, pauses, owed.ToImmutable(), dead.ToImmutable(), moving.ToImmutable());
     }
 
     /// <summary>Null at the end. The parser's own method does not tell an end from an empty message.</summary>
@@ -189,7 +210,8 @@ public static class OutboxFormat
     private readonly record struct Items(
         Protos.OutboxHeader? Header,
         Protos.EffectSalt? Salt,
-        Protos.PausedQueues? Paused,
+        List<Protos.EffectSalt> RunSalts,
+        PausedQueues Paused,
         ImmutableArray<OwedEffect> Owed,
         ImmutableArray<DeadEffect> Dead,
         ImmutableArray<OutboundEffect> Moving);

@@ -58,10 +58,20 @@ internal static class OutboxMapping
         ? new OwedEffect(message.Number, effect, FromMessage(message.Owed))
         : null;
 
-    public static Protos.PausedQueues ToMessage(PausedQueues paused) => new() { ByDefault = paused.ByDefault, Exceptions = { paused.Exceptions } };
+    /// <summary>Null unless an operator has paused something.</summary>
+    public static Protos.PausedQueues? ToMessage(PausedQueues paused) =>
+        paused.HasPauses ? new() { ByDefault = paused.ByDefault, Exceptions = { paused.Exceptions } } : null;
 
-    public static PausedQueues FromMessage(Protos.PausedQueues? message) =>
-        message is null ? PausedQueues.None : new PausedQueues(message.ByDefault, PausedQueues.None.Exceptions.Union(message.Exceptions));
+    public static Protos.RewindHold? HoldOf(PausedQueues paused) =>
+        paused.Released is { } released ? new() { Released = { released } } : null;
+
+    public static PausedQueues FromMessage(Protos.PausedQueues? message, Protos.RewindHold? hold)
+    {
+        PausedQueues paused = message is null
+            ? PausedQueues.None
+            : new PausedQueues(message.ByDefault, PausedQueues.None.Exceptions.Union(message.Exceptions));
+        return hold is null ? paused : paused.Rewound().Releasing(hold.Released);
+    }
 
     public static Protos.QueueStatus ToMessage(QueueStatus queue)
     {

@@ -8,6 +8,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Transactions;
@@ -157,7 +158,13 @@ public sealed class BackupTests : IDisposable
         Assert.True((await client.Transactions.AskAsync(new(id, [.. parts]))).IsCommitted);
         await client.WriteAsync(TestCluster.FirstGroup, "\"lost\""u8.ToArray());
         await using TestCluster restored = await StartPayingAsync(Restore() + "transactions.in-doubt-after = 20 ms", after, DeliveryResult.Delivered);
-        await (await restored.ConnectAsync()).WriteAsync(TestCluster.FirstGroup, "\"new\""u8.ToArray());
+        ActorPhysicsClient admin = await restored.ConnectAsync();
+        await admin.WriteAsync(TestCluster.FirstGroup, "\"new\""u8.ToArray());
+        foreach (GroupId group in (await OutboxClient.ReadAllAsync(admin)).Keys)
+        {
+            await new OutboxClient(admin, group).ResumeAsync("bank");
+        }
+
         await TestCluster.UntilAsync(() => Task.FromResult(before.Count == 4 && after.Count == 4));
 
         Assert.All(["owed", "part 0", "part 1"], name => Assert.Equal(before[name].IdempotencyKey, after[name].IdempotencyKey));

@@ -59,7 +59,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
             return false;
         }
 
-        CommandView command = offered with { SharesKeys = engine.Admission.MayShareKeys(offered), EffectSalt = engine.EffectSalt.ForNextCommand() };
+        CommandView command = engine.EffectSalt.AddTo(offered with { SharesKeys = engine.Admission.MayShareKeys(offered) });
         LockRequest? request = (command.Kind != CommandKind.User || _keys.Count > 0) && IsLeading() ? RequestOf(command) : null;
         if (request is null)
         {

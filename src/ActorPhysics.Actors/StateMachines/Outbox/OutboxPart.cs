@@ -5,6 +5,7 @@ using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Outbox;
 
 namespace ActorPhysics.Actors.StateMachines.Outbox;
@@ -34,7 +35,7 @@ internal sealed class OutboxPart : IStatePart
     /// <summary>Where a command's effects go until it is known to take effect.</summary>
     public EffectBuffer Emitted { get; } = new();
 
-    public bool IsEmpty => State.IsUnused && State.Salt is null;
+    public bool IsEmpty => State.IsUnused && State.Salt is null && State.RunSalts.IsEmpty;
 
     /// <summary>The entry at this place is being applied.</summary>
     public void Enter(Coordinate at)
@@ -50,6 +51,20 @@ internal sealed class OutboxPart : IStatePart
         {
             State = State with { Salt = (_at.Index, salt) };
         }
+    }
+
+    /// <summary>Gives the effects of this entry and of later ones the salt of a leader's run.</summary>
+    /// <param name="prepared">Their effects are named at their commits, by the salts of their own entries.</param>
+    public void RenewSalt(ulong salt, IEnumerable<PreparedPart> prepared)
+    {
+        if (State.RunSalts is [.., var last] && last.Value == salt)
+        {
+            return;
+        }
+
+        HashSet<ulong> needed = [.. prepared.Select(part => SaltAt(part.Place.Coordinate.Index))];
+        IEnumerable<(LogIndex From, ulong Value)> kept = State.RunSalts.Where(each => needed.Contains(each.Value));
+        State = State with { RunSalts = [.. kept, (_at.Index, salt)] };
     }
 
     /// <summary>The command took effect: what it asked for is owed from now on.</summary>
@@ -118,8 +133,20 @@ internal sealed class OutboxPart : IStatePart
     }
 
     /// <summary>A transaction that was prepared before the salt goes without it: the cluster of a backup may have delivered its effects.</summary>
-    private GroupIncarnation SaltedIncarnationAt(LogIndex entry) =>
-        State.Salt is { } salt && entry >= salt.From ? new GroupIncarnation(IncarnationAt(entry).Value ^ salt.Value) : IncarnationAt(entry);
+    private GroupIncarnation SaltedIncarnationAt(LogIndex entry) => new(IncarnationAt(entry).Value ^ SaltAt(entry));
+
+    private ulong SaltAt(LogIndex entry)
+    {
+        for (int i = State.RunSalts.Length - 1; i >= 0; i--)
+        {
+            if (entry >= State.RunSalts[i].From)
+            {
+                return State.RunSalts[i].Value;
+            }
+        }
+
+        return State.Salt is { } salt && entry >= salt.From ? salt.Value : 0;
+    }
 
     private GroupIncarnation IncarnationAt(LogIndex entry)
     {

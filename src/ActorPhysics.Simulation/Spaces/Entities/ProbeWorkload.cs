@@ -30,6 +30,9 @@ internal sealed class ProbeWorkload : EntityWorkload
     private ProbeObservations _seen;
     private Task<(TakenBackup File, int Began, int Ended)>? _backup;
     private bool _isAuditing;
+
+    // Of the restored cluster; null until its operator first acts.
+    private int? _callsBeforeRelease;
     private (int At, (Symptom, string)? Fault) _judged;
 
     public ProbeWorkload(SpaceRun run, SeededRandom random)
@@ -318,6 +321,7 @@ internal sealed class ProbeWorkload : EntityWorkload
             .Select(each => each.Ended < began ? each : each with { Ended = int.MaxValue, Reply = [], IsRefused = false, IsInDoubt = each.MayHaveTakenEffect }));
         _seen.Reads.AddRange(before.Reads.Where(read => read.Ended < began));
         _seen.FormerServiceCalls.AddRange(before.ServiceCalls);
+        _callsBeforeRelease = null;
 
         using var cluster = new RestoredCluster(Run, backup, Random.Fork());
         Run.Trace?.Note($"== {backup} is restored onto {cluster.Nodes} nodes");
@@ -338,16 +342,24 @@ internal sealed class ProbeWorkload : EntityWorkload
         string where = $"after the restore of {backup}, ";
         Judgement judgement = JudgeAt(cluster.Now, where);
         Evidence[] stalled = stall is null ? [] : [new Evidence(Symptom.Unanswered, InvariantNames.Liveness, where + stall, cluster.Now.SinceBeginning)];
-        return new Judgement([.. cluster.Evidence, .. judgement.Evidence, .. stalled], judgement.Undecided);
+        string early = $"{where}{_callsBeforeRelease} calls went out before the operator released them";
+        Evidence[] unreleased = _callsBeforeRelease > 0
+            ? [new Evidence(Symptom.UnfencedEffect, InvariantNames.ExternalizationOnce, early, cluster.Now.SinceBeginning)]
+            : [];
+        return new Judgement([.. cluster.Evidence, .. judgement.Evidence, .. stalled, .. unreleased], judgement.Undecided);
     }
 
-    /// <summary>A probe chooses at random, so a restore holds some of its calls. The operator forces them, and no other dead letter.</summary>
+    /// <summary>
+    /// The operator releases the destinations. A probe chooses at random, so a restore also puts some of its calls in
+    /// doubt. The operator forces those, and no other dead letter.
+    /// </summary>
     private async Task ReleaseHeldCallsAsync(EntityClient client, Task until)
     {
         ActorPhysicsClient connection = TestAccess.ConnectionOf(client);
         while (!until.IsCompleted)
         {
             await DelayAsync(client, OperatorPause).ConfigureAwait(false);
+            _callsBeforeRelease ??= _seen.ServiceCalls.Count;
             await TryAsync(ReleaseAsync()).ConfigureAwait(false);
         }
 
@@ -355,6 +367,11 @@ internal sealed class ProbeWorkload : EntityWorkload
         {
             foreach ((GroupId group, OutboxPage page) in await OutboxClient.ReadAllAsync(connection, most: 0).ConfigureAwait(false))
             {
+                if (page.Paused.Released is not null)
+                {
+                    await new OutboxClient(connection, group).ResumeAsync(queue: null).ConfigureAwait(false);
+                }
+
                 if (page.DeadCount > 0)
                 {
                     RequeueResult result = await new OutboxClient(connection, group).RequeueMatchingAsync(Held, force: true).ConfigureAwait(false);

@@ -68,7 +68,7 @@ public sealed class EffectSaltTests
         var world = new ReplicaWorld(voters: 3, LedgerMachine.Definition);
         world.ElectWithPeer(isPeerNew ? NewBuild : OldBuild);
 
-        Assert.Equal(isPeerNew, world.Actor.Engine.EffectSalt.ForNextCommand() != 0);
+        Assert.Equal(isPeerNew, world.Actor.Engine.EffectSalt.AddTo(default).EffectSalt != 0);
     }
 
     [Fact]
@@ -80,9 +80,9 @@ public sealed class EffectSaltTests
         world.Commit();
 
         world.Actor.Engine.Admission.Hear(new ReplicaId(2), NewBuild);
-        Assert.Equal(0UL, world.Actor.Engine.EffectSalt.ForNextCommand());
+        Assert.Equal(0UL, world.Actor.Engine.EffectSalt.AddTo(default).EffectSalt);
         world.Actor.Engine.Admission.Hear(new ReplicaId(3), NewBuild);
-        Assert.NotEqual(0UL, world.Actor.Engine.EffectSalt.ForNextCommand());
+        Assert.NotEqual(0UL, world.Actor.Engine.EffectSalt.AddTo(default).EffectSalt);
     }
 
     [Fact]
@@ -92,6 +92,50 @@ public sealed class EffectSaltTests
 
         Assert.Equal(141u, Wire.Protos.Command.Parser.ParseFrom(encoded).Kind);
     }
+
+    [Fact]
+    public void Each_run_salts_its_own_effects_and_a_prepared_one_keeps_the_salt_of_its_entry()
+    {
+        _group.Apply(Salt(0x50));
+        _group.Apply(RunSalt(0x60));
+        _group.Note("a", -1);
+        _group.Apply(CommandKind.Prepare, TestParts.Prepare(1, Emitting));
+        _group.Apply(RunSalt(0x70));
+        _group.Note("a", -2);
+        _group.Apply(RunSalt(0x80));
+        _group.Restart();
+        _group.State.Incarnation = default;
+
+        _group.Apply(CommandKind.Finish, TestParts.Commit(1));
+        _group.Note("a", -3);
+
+        Assert.Equal([0x60UL, 0x70UL, 0x60UL, 0x80UL], Incarnations);
+        _group.Apply(RunSalt(0x90));
+        Assert.Single(_group.State.Outbox.RunSalts);
+    }
+
+    [Fact]
+    public void A_salt_is_renewed_only_once_every_member_can_apply_that()
+    {
+        HostReport renewing = NewBuild with { RenewsEffectSalt = true };
+        var world = new ReplicaWorld(voters: 3, LedgerMachine.Definition);
+        world.ElectWithPeer(renewing);
+        world.Actor.Engine.Admission.Hear(new ReplicaId(3), NewBuild);
+        Assert.False(world.Actor.Engine.EffectSalt.AddTo(RunSalt(1)).RenewsSalt);
+
+        world.Actor.Engine.Admission.Hear(new ReplicaId(3), renewing);
+        Assert.True(world.Actor.Engine.EffectSalt.AddTo(default).RenewsSalt);
+    }
+
+    [Fact]
+    public void A_renewal_has_a_kind_that_release_0_6_refuses()
+    {
+        byte[] encoded = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(RunSalt(1));
+
+        Assert.Equal(269u, Wire.Protos.Command.Parser.ParseFrom(encoded).Kind);
+    }
+
+    private static CommandView RunSalt(ulong salt) => Salt(salt) with { RenewsSalt = true };
 
     private static CommandView Salt(ulong salt) => new() { Kind = CommandKind.NoteTime, EffectSalt = salt };
 }

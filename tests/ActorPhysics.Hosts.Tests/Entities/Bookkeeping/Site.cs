@@ -86,6 +86,8 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
         _source = backup;
         ClusterNumber++;
         await StartClusterAsync(backup.Time is null ? await UnpackAsync(backup.Path) : SettingsToRestore(backup.Path, backup.Time));
+        Assert.Empty(provider.ChargesFrom(ClusterNumber));
+        await Cluster.ReleaseAsync();
     }
 
     public async Task<CliResult> ExportAsync(Backup backup, string type)
