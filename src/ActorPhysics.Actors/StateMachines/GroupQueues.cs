@@ -170,24 +170,34 @@ internal sealed class GroupQueues(StateContents state)
     private DeadLetterChange ChangeDead(ChangeDeadLetters change, in ApplyContext context)
     {
         int changed = 0;
+        int overtaken = 0;
         if (change.After is null)
         {
             ImmutableArray<EffectId> chosen = [.. state.Outbox.Dead.Values.Where(change.Filter.Matches).Select(dead => dead.Effect.Id)];
-            OutboxOrder order = change.Action == DeadLetterAction.Drop ? OutboxOrder.Drop(chosen) : OutboxOrder.Requeue(chosen);
+            OutboxOrder order = change.Action == DeadLetterAction.Drop
+                ? OutboxOrder.Drop(chosen)
+                : OutboxOrder.Requeue(InOrder(chosen, isForced: change.Action == DeadLetterAction.ForceRequeue, out overtaken));
             changed = state.Parts.Outbox.Obey(order, context);
         }
 
         DeadLetterChange stored = ChangeStoredDead(change, context);
-        return stored with { Changed = stored.Changed + changed };
+        return stored with { Changed = stored.Changed + changed, InDoubt = stored.InDoubt + overtaken };
     }
 
     private DeadLetterChange ObeyEverywhere(OutboxOrder order, in ApplyContext context)
     {
-        int changed = state.Parts.Outbox.Obey(order, context);
+        int overtaken = 0;
+        OutboxOrder ordered = order.Requeued.IsEmpty
+            ? order
+            : order with { Requeued = InOrder(order.Requeued, isForced: false, out overtaken) };
+        int changed = state.Parts.Outbox.Obey(ordered, context);
         DeadLetterChange requeued = ChangeStoredDead(order.Requeued, DeadLetterAction.Requeue, context);
         DeadLetterChange dropped = ChangeStoredDead(order.Dropped, DeadLetterAction.Drop, context);
-        return new DeadLetterChange(changed + requeued.Changed + dropped.Changed, requeued.InDoubt, ContinueAfter: null);
+        return new DeadLetterChange(changed + requeued.Changed + dropped.Changed, requeued.InDoubt + overtaken, ContinueAfter: null);
     }
+
+    private ImmutableArray<EffectId> InOrder(ImmutableArray<EffectId> chosen, bool isForced, out int overtaken) =>
+        new EffectOrder(state.Outbox).ToRequeue(chosen, isForced, out overtaken);
 
     /// <summary>A filter without ids would choose every dead letter.</summary>
     private DeadLetterChange ChangeStoredDead(ImmutableArray<EffectId> ids, DeadLetterAction action, in ApplyContext context) =>

@@ -32,4 +32,8 @@ public sealed record OwedEffect(ulong Number, OutboundEffect Effect, Coordinate 
 /// <summary>An effect that was given up: it may have been carried out or not, and a person decides what becomes of it.</summary>
 /// <param name="Attempts">How often it was tried.</param>
 /// <param name="Reason">What the last attempt came to.</param>
-public sealed record DeadEffect(OutboundEffect Effect, uint Attempts, LogTime GivenUpAt, string Reason);
+public sealed record DeadEffect(OutboundEffect Effect, uint Attempts, LogTime GivenUpAt, string Reason)
+{
+    /// <summary>Whether it is known that no later effect with its ordering key has been delivered.</summary>
+    internal bool IsInOrder { get; init; }
+}

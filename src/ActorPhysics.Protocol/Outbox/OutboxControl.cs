@@ -57,15 +57,15 @@ internal sealed record ChangeDeadLetters(DeadLetterFilter Filter, DeadLetterActi
 [Experimental("APINTERNAL")]
 public enum DeadLetterAction
 {
-    /// <summary>It leaves out the messages that may have taken effect, and whose receipts may have expired.</summary>
+    /// <summary>It leaves out what could take effect twice, or after later work of its order.</summary>
     Requeue = 0,
 
-    /// <summary>It requeues those messages too.</summary>
+    /// <summary>It requeues those too.</summary>
     ForceRequeue = 1,
     Drop = 2,
 }
 
-/// <param name="InDoubt">How many were left dead, because nobody can tell any more whether they took effect.</param>
+/// <param name="InDoubt">How many were left dead, because they need a forced requeue.</param>
 /// <param name="ContinueAfter">Null if every dead letter was looked at.</param>
 [Experimental("APINTERNAL")]
 public readonly record struct DeadLetterChange(int Changed, int InDoubt, EffectId? ContinueAfter);

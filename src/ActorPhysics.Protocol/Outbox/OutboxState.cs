@@ -62,6 +62,9 @@ public sealed record OutboxState
     /// </summary>
     internal ImmutableArray<(LogIndex From, ulong Value)> RunSalts { get; init; } = [];
 
+    /// <summary>Whether it has an <see cref="EffectOrder"/>. The salt shows that no member runs a release without one.</summary>
+    internal bool KeepsOrder => !RunSalts.IsEmpty;
+
     /// <summary>It holds for the work that a machine keeps in its own store too.</summary>
     internal PausedQueues Paused { get; init; } = PausedQueues.None;
 
@@ -138,8 +141,17 @@ public sealed record OutboxState
             if (state.Find(end) is { } owed && (end.IsDelivered || state.Dead.Count < MostDead))
             {
                 state = state.Without(owed);
-                state = end.IsDelivered ? state : state with { Dead = state.Dead.Add(owed.Effect.Id, new DeadEffect(owed.Effect, end.Attempts, time, end.Reason)) };
+                state = end.IsDelivered ? state : state.WithDead(new DeadEffect(owed.Effect, end.Attempts, time, end.Reason));
                 changed++;
+            }
+        }
+
+        if (!Dead.IsEmpty)
+        {
+            IEnumerable<OwedEffect> delivered = order.Ended.Where(end => end.IsDelivered).Select(Find).OfType<OwedEffect>();
+            foreach (DeadEffect dead in EffectOrder.OvertakenBy(delivered.Select(owed => owed.Effect), Dead.Values))
+            {
+                state = state with { Dead = state.Dead.SetItem(dead.Effect.Id, dead with { IsInOrder = false }) };
             }
         }
 
@@ -203,6 +215,9 @@ public sealed record OutboxState
         Pending.TryGetValue(end.Number, out OwedEffect? numbered) && (end.Id is null || end.Id == numbered.Effect.Id) ? numbered
         : end is { Id: { } id, IsDelivered: true } ? Pending.Values.FirstOrDefault(owed => owed.Effect.Id == id)
         : null;
+
+    private OutboxState WithDead(DeadEffect dead) =>
+        this with { Dead = Dead.Add(dead.Effect.Id, dead with { IsInOrder = KeepsOrder && dead.Effect.OrderingKey.Length > 0 }) };
 
     private OutboxState Without(OwedEffect owed) => this with
     {

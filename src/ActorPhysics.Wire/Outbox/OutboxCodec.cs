@@ -92,14 +92,21 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
     public static OutboxPage Of(OutboxState outbox, int most)
     {
         ArgumentNullException.ThrowIfNull(outbox);
+        var order = new EffectOrder(outbox);
         return new OutboxPage(
             outbox.Pending.Count,
             outbox.Dead.Count,
             [.. outbox.Pending.Values.Take(most).Select(owed => owed with { Effect = owed.Effect with { Payload = default } })],
-            [.. outbox.Dead.Values.Take(most).Select(dead => dead with { Effect = dead.Effect with { Payload = default } })])
+            [.. outbox.Dead.Values.Take(most).Select(Describe)])
         {
             Queues = outbox.Paused.Describe(outbox.ReadQueues()),
             Paused = outbox.Paused,
+        };
+
+        DeadEffect Describe(DeadEffect dead) => dead with
+        {
+            Effect = dead.Effect with { Payload = default },
+            Reason = order.IsOvertaken(dead) ? $"{dead.Reason.TrimEnd('.')}. {EffectOrder.Notice}" : dead.Reason,
         };
     }
 

@@ -100,11 +100,12 @@ internal static class OutboxMapping
     {
         Effect = ToMessage(dead.Effect),
         Attempts = dead.Attempts,
+        IsInOrder = dead.IsInOrder,
         GivenUpAtMs = dead.GivenUpAt.UnixMilliseconds,
         Reason = dead.Reason,
     };
 
     public static DeadEffect? FromMessage(Protos.DeadEffect message) => FromMessage(message.Effect) is { } effect
-        ? new DeadEffect(effect, message.Attempts, new LogTime(message.GivenUpAtMs), message.Reason)
+        ? new DeadEffect(effect, message.Attempts, new LogTime(message.GivenUpAtMs), message.Reason) { IsInOrder = message.IsInOrder }
         : null;
 }
