@@ -71,6 +71,21 @@ public sealed class DamagedFilesTests : IDisposable
         Assert.Equal(files, OldFiles());
     }
 
+    [Fact]
+    public void The_reserve_makes_room_for_the_new_log()
+    {
+        Fill();
+        Write(PathOf("data/events"), "reserve");
+
+        FilesOn(new CrashingDisk(room: 0)).Replace(folder =>
+        {
+            Assert.Empty(_root.GetFiles("reserve", SearchOption.AllDirectories));
+            Write(folder, "new");
+        });
+
+        Assert.Equal("new", InPlace());
+    }
+
     public void Dispose() => _root.Delete(recursive: true);
 
     private static void Write(string folder, string name) => File.WriteAllText(Path.Combine(Directory.CreateDirectory(folder).FullName, name), name);

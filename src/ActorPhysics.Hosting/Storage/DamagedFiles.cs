@@ -41,6 +41,15 @@ internal sealed class DamagedFiles(IDisk disk, string dataFolder, string store, 
     {
         string draft = Path.Combine(Folder, "draft");
         Delete(draft);
+
+        // On a full disk, the old log's reserve is the only room for the new log.
+        string reserve = Path.Combine(Log, SegmentNames.Reserve);
+        if (disk.Exists(reserve))
+        {
+            disk.Delete(reserve);
+            disk.SyncFolder(Log);
+        }
+
         disk.CreateFolder(draft);
         File.Copy(Path.Combine(dataFolder, DataFolder.OwnerName), Path.Combine(draft, DataFolder.OwnerName));
         writeLog(Path.Combine(draft, NextLog));
@@ -134,12 +143,6 @@ internal sealed class DamagedFiles(IDisk disk, string dataFolder, string store, 
         {
             Delete(KeptStoreOf(old));
             Delete(old);
-        }
-
-        string reserve = Path.Combine(newest, NodeStorage.EventFolder, SegmentNames.Reserve);
-        if (disk.Exists(reserve))
-        {
-            disk.Delete(reserve);
         }
 
         if (Array.Exists([newest, KeptStoreOf(newest)], LacksRoomForCopy))
