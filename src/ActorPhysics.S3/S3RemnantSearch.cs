@@ -83,11 +83,12 @@ internal sealed class S3RemnantSearch(AmazonS3Client client, ArchiveAddress addr
     /// <summary>No node uploads in parts, but a tool that copies an archive does.</summary>
     private async Task ListUploadsAsync()
     {
-        var request = new ListMultipartUploadsRequest { BucketName = address.Bucket, Prefix = address.Prefix };
+        // The request has no prefix, because MinIO takes one for a whole key, and would list nothing.
+        var request = new ListMultipartUploadsRequest { BucketName = address.Bucket };
         do
         {
             ListMultipartUploadsResponse page = await client.ListMultipartUploadsAsync(request, cancellation).ConfigureAwait(false);
-            foreach (MultipartUpload upload in page.MultipartUploads ?? [])
+            foreach (MultipartUpload upload in (page.MultipartUploads ?? []).Where(IsInArchive))
             {
                 found.Add("unfinished multipart uploads", upload.Key[address.Prefix.Length..], upload.Initiated);
             }
@@ -97,4 +98,6 @@ internal sealed class S3RemnantSearch(AmazonS3Client client, ArchiveAddress addr
         }
         while (request.KeyMarker is not null);
     }
+
+    private bool IsInArchive(MultipartUpload upload) => upload.Key.StartsWith(address.Prefix, StringComparison.Ordinal);
 }

@@ -37,6 +37,16 @@ public sealed class RemoteRemnantTests
         Assert.Empty(found.Doubts.Concat(found.Caveats));
     }
 
+    [Fact]
+    public async Task An_unfinished_upload_is_found_by_a_server_that_lists_none_under_a_prefix()
+    {
+        const string Uploads = Whole + "<Upload><Key>other/a</Key></Upload><Upload><Key>p/b</Key></Upload>";
+
+        StoreRemnants found = await FindAsync(ArchiveKind.S3, ("prefix=p", Whole), ("uploads", Uploads), ("", Whole));
+
+        Assert.Equal(["unfinished multipart uploads: 1, such as 'b'"], found.Findings);
+    }
+
     [Theory]
     [InlineData(ArchiveKind.S3, "version", "s3:ListBucketVersions")]
     [InlineData(ArchiveKind.S3, "uploads", "s3:ListBucketMultipartUploads")]
