@@ -10,8 +10,9 @@ namespace ActorPhysics.Actors.Stores;
 /// </summary>
 internal sealed class TraceFile : IDisposable
 {
-    // These need free space to overwrite a block. Without any, a store into a mapping would end the process with SIGBUS.
-    private static readonly string[] CopyOnWrite = ["btrfs", "zfs", "bcachefs", "f2fs", "nilfs2", "apfs", "refs"];
+    // Other file systems may need free space to overwrite a block, as XFS does once a copy shares it. Without any, a
+    // store into a mapping would end the process with SIGBUS.
+    private static readonly string[] InPlaceFormats = ["ext2", "ext3", "ext4", "tmpfs"];
 
     private readonly FileStream _file;
     private readonly SafeFileHandle _handle;
@@ -29,7 +30,7 @@ internal sealed class TraceFile : IDisposable
         try
         {
             _file.Write(new byte[length]);
-            if (OverwritesInPlace(path))
+            if (MayMap(path))
             {
                 using var map = MemoryMappedFile.CreateFromFile(
                     _file, mapName: null, capacity: 0, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: true);
@@ -42,6 +43,8 @@ internal sealed class TraceFile : IDisposable
             throw;
         }
     }
+
+    public static bool OverwritesInPlace(string fileSystem) => InPlaceFormats.Contains(fileSystem, StringComparer.Ordinal);
 
     /// <summary>Empty if the file is missing or unreadable.</summary>
     public static byte[] Read(string path, int maxBytes)
@@ -114,11 +117,11 @@ internal sealed class TraceFile : IDisposable
         return new FileStream(path, options);
     }
 
-    private static bool OverwritesInPlace(string path)
+    private static bool MayMap(string path)
     {
         try
         {
-            return !CopyOnWrite.Contains(new DriveInfo(path).DriveFormat, StringComparer.OrdinalIgnoreCase);
+            return OperatingSystem.IsLinux() && OverwritesInPlace(new DriveInfo(path).DriveFormat);
         }
         catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -131,22 +134,10 @@ internal sealed class TraceFile : IDisposable
     {
         bool isHeld = false;
         mapping.DangerousAddRef(ref isHeld);
-        nint target = mapping.DangerousGetHandle() + offset;
-        if (OperatingSystem.IsWindows())
-        {
-            RtlMoveMemory(target, in MemoryMarshal.GetReference(bytes), (nuint)bytes.Length);
-        }
-        else
-        {
-            Copy(target, in MemoryMarshal.GetReference(bytes), (nuint)bytes.Length);
-        }
-
+        Copy(mapping.DangerousGetHandle() + offset, in MemoryMarshal.GetReference(bytes), (nuint)bytes.Length);
         mapping.DangerousRelease();
     }
 
     [DllImport("libc", EntryPoint = "memcpy")]
     private static extern void Copy(nint target, in byte source, nuint length);
-
-    [DllImport("kernel32")]
-    private static extern void RtlMoveMemory(nint target, in byte source, nuint length);
 }
