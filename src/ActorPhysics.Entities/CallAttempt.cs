@@ -90,7 +90,7 @@ public sealed class CallAttempt
     /// <exception cref="NotSupportedException">No entity has made the call, or its shard still has a replica of release 0.5.0.</exception>
     public async Task SaveCheckpointAsync<T>(T value)
     {
-        ByteString stored = ValueCodec.Of(typeof(T), JsonRole.Reply).Encode(value);
+        ByteString stored = ValueCodec.Of(LibraryConverters.NamingBaseOf(typeof(T)), JsonRole.Reply).Encode(value);
         if (stored.Length > MaxCheckpointBytes)
         {
             throw new EntityException(EntityFailure.TooLarge, $"The checkpoint has {stored.Length} bytes, and the limit is {MaxCheckpointBytes}.");

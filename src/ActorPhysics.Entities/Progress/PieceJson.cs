@@ -16,12 +16,7 @@ internal static class PieceJson
     public const int MaxBytes = 64 * 1024;
     public const byte LineEnd = (byte)'\n';
 
-    private static readonly JsonSerializerOptions Options = new(ServiceJson.Default.Options)
-    {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
-        Converters = { new ExactStrings() },
-    };
+    private static readonly JsonSerializerOptions Options = NewOptions();
 
     /// <exception cref="EntityException">The piece is too large, or cannot be JSON.</exception>
     public static byte[] ToLine<T>(T piece)
@@ -54,7 +49,7 @@ internal static class PieceJson
         {
             return JsonSerializer.Deserialize<T[]>(ToArray(lines), Options)!;
         }
-        catch (JsonException fault)
+        catch (Exception fault) when (fault is JsonException or NotSupportedException)
         {
             string remedy = "Follow one destination, or read pieces as JsonElement.";
             throw new EntityException(EntityFailure.IncompatibleState, $"A piece is no {typeof(T)}. {remedy} {fault.Message}", fault);
@@ -62,6 +57,20 @@ internal static class PieceJson
     }
 
     public static string ToArray(ReadOnlySpan<byte> lines) => $"[{Encoding.UTF8.GetString(lines.TrimEnd(LineEnd)).Replace('\n', ',')}]";
+
+    private static JsonSerializerOptions NewOptions()
+    {
+        var options = new JsonSerializerOptions(ServiceJson.Default.Options)
+        {
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+            NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+            Converters = { new ExactStrings() },
+        };
+
+        // Each reader chooses the type of the pieces, and may choose a base type.
+        options.Converters.Insert(0, new LibraryConverters { NamesSubtypes = true });
+        return options;
+    }
 
     /// <summary>A token may end between the halves of a surrogate pair. System.Text.Json replaces such a half, and refuses to read one.</summary>
     private sealed class ExactStrings : JsonConverter<string>

@@ -13,10 +13,22 @@ public sealed class LibraryConverters : JsonConverterFactory
     /// <summary>The serializer refuses a converter for a type that has subtypes, so this resolver leaves those to the library's options.</summary>
     public static DefaultJsonTypeInfoResolver NewResolver() => new() { Modifiers = { HideSubtypes } };
 
+    /// <summary>Whether a subtype is written as its base type would write it, so that a reader who knows only that gets it whole.</summary>
+    public bool NamesSubtypes { get; init; }
+
+    /// <summary>The most basic type whose library's options write this one under its name; the type itself if there is none.</summary>
+    public static Type NamingBaseOf(Type type) => TypeShape.Lineage(type).Concat(type.GetInterfaces())
+        .Where(LibraryOptions.AreDeclaredFor)
+        .LastOrDefault(each => NamesAsSubtype(LibraryOptions.ContractOf(each), type)) ?? type;
+
     public override bool CanConvert(Type typeToConvert) => LibraryOptions.AreDeclaredFor(typeToConvert);
 
-    public override JsonConverter CreateConverter(Type typeToConvert, JsonSerializerOptions options) =>
-        (JsonConverter)Activator.CreateInstance(typeof(Converter<>).MakeGenericType(typeToConvert), LibraryOptions.ContractOf(typeToConvert))!;
+    public override JsonConverter CreateConverter(Type typeToConvert, JsonSerializerOptions options)
+    {
+        JsonTypeInfo contract = LibraryOptions.ContractOf(typeToConvert);
+        JsonTypeInfo writing = NamesSubtypes ? LibraryOptions.ContractOf(NamingBaseOf(typeToConvert)) : contract;
+        return (JsonConverter)Activator.CreateInstance(typeof(Converter<>).MakeGenericType(typeToConvert), contract, writing)!;
+    }
 
     internal static bool Convert(JsonTypeInfo info) => info.Converter.GetType().DeclaringType == typeof(LibraryConverters);
 
@@ -31,6 +43,9 @@ public sealed class LibraryConverters : JsonConverterFactory
         }
     }
 
+    private static bool NamesAsSubtype(JsonTypeInfo contract, Type type) =>
+        contract.PolymorphismOptions?.DerivedTypes.Any(each => each.DerivedType == type && each.TypeDiscriminator is not null) == true;
+
     private static void HideSubtypes(JsonTypeInfo info)
     {
         if (Convert(info))
@@ -39,14 +54,14 @@ public sealed class LibraryConverters : JsonConverterFactory
         }
     }
 
-    private sealed class Converter<T>(JsonTypeInfo<T> contract) : JsonConverter<T>
+    private sealed class Converter<T>(JsonTypeInfo<T> contract, JsonTypeInfo writing) : JsonConverter<T>
     {
         public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             JsonSerializer.Deserialize(ref reader, contract);
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
-            if (contract is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null } && value!.GetType() != typeof(T))
+            if (writing is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null } && value!.GetType() != typeof(T))
             {
                 throw new NotSupportedException($"Its options would write a {value.GetType().Name} as a plain {typeof(T).Name}.");
             }
@@ -54,7 +69,7 @@ public sealed class LibraryConverters : JsonConverterFactory
             var json = new ArrayBufferWriter<byte>();
             using (var relaxed = new Utf8JsonWriter(json, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
             {
-                JsonSerializer.Serialize(relaxed, value, contract);
+                JsonSerializer.Serialize(relaxed, value, writing);
             }
 
             // This encoder escapes U+FFFD only where it has put that in place of half a pair.

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Progress;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Mvc;
@@ -48,6 +49,21 @@ public sealed class TextPositionTests
         await app.AdvanceAsync(TimeSpan.FromHours(1));
 
         Assert.Equal($"{Letter.Of("<я>")}", $"{await shelf.ReadListAsync<Letter>("list").SingleAsync()}");
+    }
+
+    [Fact]
+    public async Task A_checkpoint_and_a_piece_of_a_subtype_can_be_read_as_its_base_type()
+    {
+        var attempt = new CallAttempt();
+        await attempt.SaveCheckpointAsync(new Words("saved"));
+        byte[] pieces = [.. PieceJson.ToLine<Part>(new Words("as base")), .. PieceJson.ToLine(new Words("as itself"))];
+        byte[] nested = PieceJson.ToLine(new[] { new Words("in an array") });
+
+        Assert.Equal(["as base", "as itself"], PieceJson.Read<Part>(pieces).Select(part => Assert.IsType<Words>(part).Text));
+        Assert.Equal(["as base", "as itself"], PieceJson.Read<Words>(pieces).Select(words => words.Text));
+        Assert.Equal("in an array", Assert.IsType<Words>(PieceJson.Read<Part[]>(nested)[0][0]).Text);
+        Assert.Equal("saved", Assert.IsType<Words>(attempt.ReadCheckpoint<Part>()).Text);
+        Assert.Equal("saved", attempt.ReadCheckpoint<Words>()!.Text);
     }
 
     [Fact]
