@@ -2,6 +2,7 @@ using System.Collections;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 
 namespace ActorPhysics.Serialization;
@@ -144,6 +145,12 @@ internal sealed class Fingerprint
             case ShapeKind.Scalar:
                 NeedsValues |= ScalarConverters.NeedsExtension(value);
                 AddScalar(value, shape, member);
+                if (_rules.Role != ValueRole.Payload && NodeCase.IsIgnoredIn(value as JsonNode))
+                {
+                    member.Add(NodeCase.Loss);
+                    member.Note = NodeCase.Loss;
+                }
+
                 break;
             case ShapeKind.Text:
                 NeedsValues = true;

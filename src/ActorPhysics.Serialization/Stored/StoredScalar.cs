@@ -76,6 +76,9 @@ internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
         Uri { IsAbsoluteUri: true, OriginalString: var text } when !new Uri(text, UriKind.RelativeOrAbsolute).IsAbsoluteUri =>
             "It is a Uri that was made from a path, and would come back as a relative one. Make it from its AbsoluteUri.",
         Uri or JsonNode when HasHalfPair(value, depth: 0) => "It has half a surrogate pair. Keep such a text in a string.",
+
+        // Only a state is used both before and after it is stored. The receiver of a message always gets a parsed copy.
+        JsonNode node when context.Role == JsonRole.State && NodeCase.IsIgnoredIn(node) => NodeCase.Loss,
         _ => null,
     };
 
@@ -84,22 +87,10 @@ internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
         Uri uri => ScalarConverters.NeedsExtension(uri.OriginalString),
         JsonValue single => single.TryGetValue(out string? text) && ScalarConverters.NeedsExtension(text),
         JsonArray items => items.Any(item => HasHalfPair(item, depth + 1)),
-        JsonObject members => MembersOf(members).Any(each => ScalarConverters.NeedsExtension(each.Key) || HasHalfPair(each.Value, depth + 1)),
+        JsonObject members => NodeCase.MembersOf(members)
+            .Any(each => ScalarConverters.NeedsExtension(each.Key) || HasHalfPair(each.Value, depth + 1)),
         _ => false,
     };
-
-    /// <summary>An object that was parsed with a name twice cannot be opened, and so nobody has put a text into it.</summary>
-    private static KeyValuePair<string, JsonNode?>[] MembersOf(JsonObject members)
-    {
-        try
-        {
-            return [.. members];
-        }
-        catch (ArgumentException)
-        {
-            return [];
-        }
-    }
 
     /// <summary>The converter's own exception has no message.</summary>
     private T? ReadEnum(ref Utf8JsonReader reader)
