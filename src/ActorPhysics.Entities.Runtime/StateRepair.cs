@@ -244,6 +244,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             return type.Save(id, unstarted, unstarted.Value, evenIfUnchanged: true)!;
         }
 
+        if (before.IsEmpty && !Repair.Converts && id.Trim().Length != id.Length)
+        {
+            throw new RefusedException($"The id '{id}' begins or ends with a space, and is new. Correct it, or accept that with --convert.");
+        }
+
         var state = new GivenState(type.StateCodec, Repair.HasForm ? Repair.Form : null);
         ByteString given = state.WithTrailer(call.Message.Json, before);
         if (Repair is { Converts: true, HasForm: true })
@@ -251,7 +256,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             return type.Rewrite(id, given, mayKeepNested: false);
         }
 
-        string? problem = state.TryStore(given, Repair.Converts, out ByteString stored);
+        string? problem = state.TryStore(given, before, Repair.Converts, out ByteString stored);
         return problem is null ? type.WithStamp(type.Compact(stored)) : throw new RefusedException(problem);
     }
 }

@@ -229,16 +229,17 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
     private IEnumerable<(long Number, EntityLine Line)> ReadLines(ByteLines lines)
     {
         Dictionary<ByteString, long> firstLines = [];
+        bool isEmpty = true;
         for (long number = 1; lines.TryRead(out ReadOnlyMemory<byte> text); number++)
         {
             text = text.Span.StartsWith(Encoding.UTF8.Preamble) ? text[Encoding.UTF8.Preamble.Length..] : text;
             ReadOnlySpan<byte> trimmed = text.Span[Ascii.TrimStart(text.Span)];
-            if (number == 1 && trimmed is not ([] or [(byte)'{', not 0, ..]))
+            if (number == 1 && FindOtherFormat(trimmed) is { } format)
             {
-                throw new FormatException(
-                    "the file must have one JSON object on each line, in UTF-8; this one may be an array, indented, or in UTF-16");
+                throw new FormatException($"the file must have one JSON object on each line, in UTF-8; line 1 shows that it is {format}");
             }
 
+            isEmpty &= trimmed.IsEmpty;
             if (trimmed.IsEmpty || TryRead(number, text) is not { } line)
             {
                 continue;
@@ -253,7 +254,21 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
                 Refuse(number, $"{line.Key.ToStringUtf8()} is in line {firstLines[line.Key]} too.");
             }
         }
+
+        if (isEmpty)
+        {
+            throw new FormatException("the file is empty, as after an export that has failed");
+        }
     }
+
+    /// <summary>In such a file every line would be refused.</summary>
+    private static string? FindOtherFormat(ReadOnlySpan<byte> firstLine) => firstLine[Ascii.TrimEnd(firstLine)] switch
+    {
+        [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [0, ..] or [_, 0, ..] => "in UTF-16. Save it as UTF-8",
+        [(byte)'[', ..] => "an array. Convert it with jq -c '.[]'",
+        [(byte)'{'] => "indented. Convert it with jq -c .",
+        _ => null,
+    };
 
     private EntityLine? TryRead(long number, ReadOnlyMemory<byte> text)
     {

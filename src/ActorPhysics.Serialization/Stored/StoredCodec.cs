@@ -120,14 +120,19 @@ public abstract class StoredCodec
     }
 
     /// <inheritdoc cref="Decode(ReadOnlySpan{byte})"/>
-    internal object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand)
+    /// <remarks>A repair turns <paramref name="checksRenames"/> off, because its unknown members are more likely misspelt.</remarks>
+    internal object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand, bool checksRenames = true)
     {
         context = new ReadContext(Role, JsonTrailer.Of(json)) { OwnMembersEnd = OwnMembersMark.Find(json), IsByHand = isByHand };
         try
         {
             bool hasNotes = Role == JsonRole.Request && DefaultsNote.MayBeIn(json);
             object? value = Root.Read(hasNotes ? new DefaultsWalk(new(json.ToArray())).Run(Layout).ToArray() : json, context);
-            RequireNoRename(context);
+            if (checksRenames)
+            {
+                RequireNoRename(context);
+            }
+
             return value is not null || Role == JsonRole.Reply ? value : throw new MismatchException("It is null.");
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)

@@ -20,7 +20,7 @@ public sealed class RepairTests
         await entities.Get<Customer>("a").AskAsync(new Rename("Anna", "a@shop"));
         await entities.Get<Customer>("b").AskAsync(new Rename("Ben", "b@shop"));
         string version = (string)JsonNode.Parse(await cluster.SucceedsAsync("entities", "get", "customer", "a", "--json"))!["version"]!;
-        const string Anne = """{"tenant":"default","email":"anne@shop","name":"Anne"}""";
+        const string Anne = """{"tenant":"default","email":"anne@shop","name":"Anne","padding":""}""";
         Task<CustomerState> watched = states.WaitUntilAsync("a", state => state.Name == "Anne");
 
         await RefusedAsync(cluster, $"It exists, with the version {version}", "put", "customer", "a", Anne);
@@ -110,7 +110,7 @@ public sealed class RepairTests
         Assert.Contains("line 9: customer/rival: Another customer has the same", import.Errors);
 
         static string Line(string id, string email) =>
-            $$$"""{"type":"customer","id":"{{{id}}}","state":{"tenant":"default","email":"{{{email}}}","name":"Anna"}}""";
+            $$$"""{"type":"customer","id":"{{{id}}}","state":{"tenant":"default","email":"{{{email}}}","name":"Anna","padding":""}}""";
     }
 
     [Fact]
@@ -121,7 +121,8 @@ public sealed class RepairTests
         const string Given = """{"tags":["new"],"boxes":[{"counts":{"ink":1}}],"builtAt":"2030-05-06T07:08:09Z"}""";
         await entities.Get<Shelf>("used").AskAsync(new Put("a"));
 
-        await cluster.SucceedsAsync("entities", "put", "shelf", "used", Given, "--force");
+        await RefusedAsync(cluster, "state._books is missing", "put", "shelf", "used", Given, "--force");
+        await cluster.SucceedsAsync("entities", "put", "shelf", "used", Given, "--force", "--convert");
         await cluster.SucceedsAsync("entities", "put", "shelf", "new", Given);
         await cluster.SucceedsAsync("entities", "put", "shelf", "converted", Given, "--convert");
         await cluster.SucceedsAsync("entities", "put", "shelf", "copy", await cluster.SucceedsAsync("entities", "get", "shelf", "new"));
@@ -130,6 +131,43 @@ public sealed class RepairTests
         IReadOnlyDictionary<string, ShelfState> shelves = (await entities.States<ShelfState>().ListAsync()).Items;
         Assert.Equal(4, shelves.Count);
         Assert.All(shelves.Values, shelf => Assert.True(shelf.Tags.Contains("NEW") && shelf.Boxes[0].Counts.ContainsKey("INK")));
+    }
+
+    [Fact]
+    public async Task A_slip_in_an_edited_export_changes_nothing_and_is_named()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Cart>("cart"));
+        const string State = """{"owner":"Anna","note":"gift","tags":["new"],"items":[{"sku":"ink","count":2}]}""";
+        await cluster.SucceedsAsync("entities", "put", "cart", "a", State);
+        string line = await cluster.SucceedsAsync("entities", "export", "cart");
+        string file = Path.Combine(cluster.Folder, "carts.jsonl");
+        (string Before, string After, string Reason)[] slips =
+        [
+            ("\"Anna\"", "null", "state.owner is null"),
+            ("[\"new\"]", "null", "state.tags is null"),
+            ("\"new\"", "null", "state.tags[] is null"),
+            ("\"ink\"", "null", "state.items[].sku is null"),
+            ("\"note\":\"gift\",", "", "state.note is missing"),
+            (",\"count\":2", "", "state.items[0].count is missing"),
+            ("\"owner\"", "\"onwer\"", "has no member 'onwer', and the state lacks 'owner'"),
+            ("\"a\"", "\"a \"", "begins or ends with a space"),
+            ("\"form\":0", "\"form\":0.0", "Its 'form' is 0.0"),
+            (line, "// carts", "line 1: It is not valid JSON"),
+            (line, $"[{line}]", "an array"),
+            (line, "\n", "the file is empty"),
+        ];
+
+        foreach ((string before, string after, string reason) in slips)
+        {
+            await File.WriteAllTextAsync(file, line.Replace(before, after, StringComparison.Ordinal));
+            var import = await cluster.RunAsync("entities", "import", file, "--force");
+            Assert.Contains(reason, import.Errors);
+            Assert.NotEqual(0, import.ExitCode);
+        }
+
+        Assert.Equal(line, await cluster.SucceedsAsync("entities", "export", "cart"));
+        await File.WriteAllTextAsync(file, line.Replace("\"gift\"", "null", StringComparison.Ordinal));
+        Assert.StartsWith("1 changed", await cluster.SucceedsAsync("entities", "import", file));
     }
 
     [Fact]
@@ -223,6 +261,21 @@ public sealed class RepairTests
     public sealed class Shelf : Entity<ShelfState>
     {
         public int Handle(Put put) => State.Add(put.Book);
+    }
+
+    public sealed record Item(string Sku, int Count);
+
+    public sealed class CartState
+    {
+        public string Owner { get; set; } = null!;
+        public string? Note { get; set; } = "none";
+        public List<string> Tags { get; set; } = [];
+        public List<Item> Items { get; set; } = [];
+    }
+
+    public sealed class Cart : Entity<CartState>
+    {
+        public void Handle(Item item) => State.Items.Add(item);
     }
 
     public sealed record Heat(int Degrees);
