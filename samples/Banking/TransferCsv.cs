@@ -22,6 +22,10 @@ internal static partial class TransferCsv
     [GeneratedRegex("^[+-]?[1-9][0-9]{0,2}[.,][0-9]{3}$", RegexOptions.None, RegexTimeoutMs)]
     private static partial Regex Ambiguous { get; }
 
+    /// <summary>Two cells that an unquoted comma may have made of one amount, such as 5,50 or 1,234.50.</summary>
+    [GeneratedRegex(@"^[+-]?([0-9.]+,[0-9]{1,2}|[0-9]{1,3},[0-9]{3}\.[0-9]+)$", RegexOptions.ExplicitCapture, RegexTimeoutMs)]
+    private static partial Regex SplitAmount { get; }
+
     /// <exception cref="InvalidDataException">Names the first bad row and the cause.</exception>
     public static Transfer[] Read(byte[] file)
     {
@@ -39,7 +43,20 @@ internal static partial class TransferCsv
             ? rows[Math.Max(0, Array.FindIndex(rows, row => !IsTitle(row)))..]
             : [.. rows.Where(row => row.Number > header.Number && !row.Cells.SequenceEqual(header.Cells))];
         bool pointIsDecimal = separator == "," && !data.Any(row => row.Cells.ElementAtOrDefault(places[AmountColumn])?.Contains(',', StringComparison.Ordinal) is true);
-        return [.. data.Select(row => ToTransfer(row, places, Math.Max(header?.Width ?? 0, Columns.Count), pointIsDecimal))];
+        int width = Math.Max(header?.Width ?? 0, Columns.Count);
+        if (separator == "," && data.FirstOrDefault(row => row.Width <= width && MayHaveSplitAmount(row, places)) is { } split)
+        {
+            throw split.Error("the amount and the next cell may be one number with a comma; write the amount with a point, such as 5.00");
+        }
+
+        return [.. data.Select(row => ToTransfer(row, places, width, pointIsDecimal))];
+    }
+
+    /// <summary>The number of cells does not show that if a column follows which the row may leave out.</summary>
+    private static bool MayHaveSplitAmount(SpreadsheetRow row, int[] places)
+    {
+        string joined = string.Join(',', row.Cells.Skip(places[AmountColumn]).Take(2));
+        return row.Width > places.Max() + 1 && SplitAmount.IsMatch(joined) && Amount.IsMatch(joined);
     }
 
     private static (bool HasHeader, int Transfers, int Cells) Score(SpreadsheetRow[] rows) =>

@@ -21,6 +21,8 @@ public sealed class TransferCsvTests
 
     [Theory]
     [InlineData("1,2,3,a\n\n1,2,5,50,b", "row 3: expected 4 cells")]
+    [InlineData("from,to,amount,reference,note\n1,2,5.50,7,a\n1,2,5,50,a", "row 3: the amount and the next cell")]
+    [InlineData("from,to,reference,amount,note\n1,2,a,1,234.50", "row 2: the amount and the next cell")]
     [InlineData("1;2;1.000;a", "row 1: the amount '1.000' is ambiguous")]
     [InlineData("1,2,\"1,000\",a", "row 1: the amount '1,000' is ambiguous")]
     [InlineData("1,2,0.005,a", "row 1: the amount '0.005' has a fraction")]
