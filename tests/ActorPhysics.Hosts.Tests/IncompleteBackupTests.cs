@@ -32,10 +32,10 @@ public sealed class IncompleteBackupTests
         ActorPhysicsClient client = await cluster.ConnectAsync(1);
         await new CausalSpaceClient(client, "carts").UpdateAsync(CrdtUpdate.Increment("likes"), replicas: 2);
         string file = Path.Combine(cluster.Folder, "backup");
-        Assert.Empty((await BackupFile.SaveAsync(file, output => new BackupClient(client) { RequiresComplete = true }.WriteAsync(output))).Gaps);
+        Assert.Empty((await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output))).Gaps);
         await cluster.KillAsync(2);
 
-        BackupSummary saved = await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output));
+        BackupSummary saved = await BackupFile.SaveAsync(file, output => new BackupClient(client) { RequiresComplete = false }.WriteAsync(output));
 
         Assert.Equal(new BackupGap("carts", new NodeId(2), "it did not answer"), Assert.Single(saved.Gaps));
         Assert.Equal(saved, BackupFile.Verify(file));
@@ -44,7 +44,7 @@ public sealed class IncompleteBackupTests
     }
 
     [Fact]
-    public async Task The_commands_name_what_is_lacking_and_fail_only_when_asked_to_or_when_no_member_runs()
+    public async Task The_commands_name_what_is_lacking_and_go_on_only_when_asked_to_and_a_member_runs()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2) { Overrides = _ => Settings }.StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync(1);
@@ -52,7 +52,8 @@ public sealed class IncompleteBackupTests
         await cluster.KillAsync(2);
         string file = Path.Combine(cluster.Folder, "backup");
 
-        string[] said = (await cluster.SucceedsAsync("backup", file)).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        string[] said = (await cluster.SucceedsAsync("backup", file, "--require-complete", "false"))
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         Assert.StartsWith("saved: ", said[0], StringComparison.Ordinal);
         Assert.Equal([$"incomplete: {Gap}"], said[1..]);
         JsonNode restored = JsonNode.Parse((await CommandLine.RunAsync("restore", file, "--data", Path.Combine(cluster.Folder, "restored"), "--json")).Output)!;
@@ -60,13 +61,13 @@ public sealed class IncompleteBackupTests
         Assert.Equal("""[{"space":"carts","node":2,"reason":"it did not answer"}]""", restored["gaps"]!.ToJsonString());
 
         byte[] earlier = await File.ReadAllBytesAsync(file);
-        CliResult strict = await BackUpBrieflyAsync(cluster, file, "--require-complete");
+        CliResult strict = await BackUpBrieflyAsync(cluster, file);
         Assert.Equal(4, strict.ExitCode);
         Assert.Contains(Gap, strict.Errors, StringComparison.Ordinal);
         Assert.Equal(earlier, await File.ReadAllBytesAsync(file));
 
         await cluster.SucceedsAsync("spaces", "remove-member", "carts", "node-1", "--force");
-        CliResult none = await BackUpBrieflyAsync(cluster, file);
+        CliResult none = await BackUpBrieflyAsync(cluster, file, "--require-complete", "false");
         Assert.Equal(4, none.ExitCode);
         Assert.Contains("no member of causal space 'carts' runs; n2: it did not answer", none.Errors, StringComparison.Ordinal);
     }

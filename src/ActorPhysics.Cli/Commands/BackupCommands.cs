@@ -19,7 +19,10 @@ internal static class BackupCommands
     public static Command CreateBackup()
     {
         var file = new Argument<string>("file") { Description = "Where to write. An earlier backup of that name is replaced when the new one is complete." };
-        var complete = new Option<bool>("--require-complete") { Description = "Wait for missing members of causal spaces, and then fail. By default they are left out and named." };
+        var complete = new Option<bool?>("--require-complete")
+        {
+            Description = "Wait for missing members of causal spaces, and then fail. That is the default; with 'false' they are left out and named.",
+        };
         var only = new Option<string[]>("--space") { Description = "Take only this space, and the groups of the settings. Can be repeated." };
         var skipped = new Option<string[]>("--skip-space") { Description = "Leave this space out. Can be repeated." };
         var from = new Option<string?>("--from") { Description = "Make the file from this archive of continuous backup, and not from the cluster." };
@@ -35,7 +38,7 @@ internal static class BackupCommands
         command.SetAction(async (parsed, cancellation) =>
         {
             string path = parsed.GetValue(file)!;
-            bool selects = parsed.GetValue(only) is [_, ..] || parsed.GetValue(skipped) is [_, ..] || parsed.GetValue(complete);
+            bool selects = parsed.GetValue(only) is [_, ..] || parsed.GetValue(skipped) is [_, ..] || parsed.GetValue(complete) is not null;
             if (parsed.GetValue(from) is null ? parsed.GetValue(at) is not null : selects)
             {
                 throw new ArgumentException("--at needs --from, and --from takes the whole archive");
@@ -51,7 +54,12 @@ internal static class BackupCommands
 
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
                 await WarnOfPlainFileAsync(client, cancellation).ConfigureAwait(false);
-                var backup = new BackupClient(client) { RequiresComplete = parsed.GetValue(complete), Spaces = parsed.GetValue(only) ?? [], SkippedSpaces = parsed.GetValue(skipped) ?? [] };
+                var backup = new BackupClient(client)
+                {
+                    RequiresComplete = parsed.GetValue(complete) ?? true,
+                    Spaces = parsed.GetValue(only) ?? [],
+                    SkippedSpaces = parsed.GetValue(skipped) ?? [],
+                };
                 return await backup.WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
             foreach (string space in (parsed.GetValue(skipped) ?? []).Except(summary.SkippedSpaces, StringComparer.Ordinal))
@@ -106,8 +114,14 @@ internal static class BackupCommands
                 return Task.FromResult(Verify(backup, parsed.GetValue(json)));
             }
 
+            if (backup.MissesErasures)
+            {
+                throw new ArgumentException(
+                    "A file knows nothing of later erasures, so erased entities would come back. Add --erasures-from with your "
+                    + "newest backup file or archive. If nothing was erased since, or you will erase it again, add --with-erased.");
+            }
+
             BackupSummary summary = BackupFile.Restore(() => backup.Sections, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
-            WarnOfMissedErasures(backup);
             return Task.FromResult(
                 Report("restored", backup.SizeBytes, summary, folder, parsed.GetValue(json), unfinished: backup.ReadUnfinishedErasures()));
         });
@@ -127,17 +141,7 @@ internal static class BackupCommands
     private static int Verify(BackupInput backup, bool asJson)
     {
         var contents = BackupContents.Read(backup.Sections);
-        WarnOfMissedErasures(backup);
         return Report("verified", backup.SizeBytes, contents.Summary, folder: null, asJson, contents, backup.ReadUnfinishedErasures());
-    }
-
-    private static void WarnOfMissedErasures(BackupInput backup)
-    {
-        if (backup.MissesErasures)
-        {
-            Console.Error.WriteLine(
-                "warning: Entities that were erased after this backup come back. To prevent that, give --erasures-from a later backup or archive.");
-        }
     }
 
     private static int Report(

@@ -41,7 +41,7 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
     };
 
     public static Option<bool> ErasedOption() =>
-        new("--with-erased") { Description = "With an archive: also take the entities that were erased after that time." };
+        new("--with-erased") { Description = "Also take the entities that were erased after the time of the backup." };
 
     /// <inheritdoc cref="BackupErasures.ReadUnfinished"/>
     public (string Key, string Reason)[] ReadUnfinishedErasures() => HasErasures ? BackupErasures.ReadUnfinished(Sections) : [];

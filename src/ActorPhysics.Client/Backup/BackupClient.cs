@@ -16,8 +16,11 @@ public sealed class BackupClient(ActorPhysicsClient client)
     private const uint FirstPauseMs = 1000;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Whether to wait for missing members of causal spaces, and then fail. By default they are left out, and named in <see cref="BackupSummary.Gaps"/>.</summary>
-    public bool RequiresComplete { get; init; }
+    /// <summary>
+    /// Whether to wait for missing members of causal spaces, and then fail. On by default. Otherwise they are left out,
+    /// and named in <see cref="BackupSummary.Gaps"/>.
+    /// </summary>
+    public bool RequiresComplete { get; init; } = true;
 
     /// <summary>The spaces to take; empty for all. Each must exist. The groups of the settings are always taken.</summary>
     public IReadOnlyCollection<string> Spaces { get; init; } = [];

@@ -115,7 +115,7 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         await Service.KillAsync(1);
         await load;
 
-        await SucceedsAsync("restore", backup, "--data", restored, "--hold");
+        await SucceedsAsync("restore", backup, "--with-erased", "--data", restored, "--hold");
         foreach (int node in All)
         {
             Assert.Equal(0, (await Cli.Tests.Cli.ShellAsync(Service.Folder, $"cp -R restored restored{node}")).ExitCode);

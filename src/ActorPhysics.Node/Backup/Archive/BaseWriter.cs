@@ -188,7 +188,8 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         BackupSummary summary;
         try
         {
-            summary = await new BackupClient(client) { ArchiveBase = encoder }.WriteAsync(file, progress: null, cancellation).ConfigureAwait(false);
+            var backup = new BackupClient(client) { ArchiveBase = encoder, RequiresComplete = false };
+            summary = await backup.WriteAsync(file, progress: null, cancellation).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is RequestException or InvalidDataException or IOException)
         {

@@ -131,7 +131,7 @@ internal sealed class BackupOperator(SpaceRun run, ConfigDriver driver, SeededRa
 
         try
         {
-            await new BackupClient(process.Client).WriteAsync(file).ConfigureAwait(false);
+            await new BackupClient(process.Client) { RequiresComplete = false }.WriteAsync(file).ConfigureAwait(false);
             _taken.Add(new TakenBackup(began, run.Events.Now, file.ToArray()));
             run.Trace?.Note($"-- the operator has {_taken[^1]}");
             Count("BackupTaken");

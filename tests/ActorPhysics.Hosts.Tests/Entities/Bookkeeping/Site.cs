@@ -148,7 +148,7 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
     private async Task<string> UnpackAsync(string file)
     {
         string folder = NewPath();
-        CliResult restore = await CommandLine.RunAsync("restore", file, "--data", folder);
+        CliResult restore = await CommandLine.RunAsync("restore", file, "--with-erased", "--data", folder);
         Assert.True(restore.ExitCode == 0, restore.ToString());
         return await File.ReadAllTextAsync(Path.Combine(folder, "restore.conf"));
     }

@@ -28,7 +28,7 @@ public sealed class LostHistoryCallTests : IDisposable
             await old.SucceedsAsync("backup", backup);
         }
 
-        CliResult restore = await CommandLine.RunAsync("restore", backup, "--data", target);
+        CliResult restore = await CommandLine.RunAsync("restore", backup, "--with-erased", "--data", target);
         Assert.Contains("outbox resume --all", restore.Output, StringComparison.Ordinal);
         string settings = await File.ReadAllTextAsync(Path.Combine(target, "restore.conf"));
         await using HostCluster cluster = await StartAsync(host, nodes: 1, settings);

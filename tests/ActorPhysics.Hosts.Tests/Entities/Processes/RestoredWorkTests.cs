@@ -195,7 +195,8 @@ public sealed class RestoredWorkTests : IDisposable
 
     private string PathOf(string name) => Path.Combine(_folder.FullName, name);
 
-    private Task<CliResult> UnpackAsync(params string[] options) => CommandLine.RunAsync(["restore", Backup, "--data", PathOf("data"), .. options]);
+    private Task<CliResult> UnpackAsync(params string[] options) =>
+        CommandLine.RunAsync(["restore", Backup, "--with-erased", "--data", PathOf("data"), .. options]);
 
     /// <param name="isEarlier">Whether the shards stay at the version that they have beside release 0.5.0.</param>
     private async Task<HostCluster> StartAsync<TLevy>(Host host, bool isEarlier = false, CliResult? restore = null)
