@@ -246,6 +246,7 @@ public class TestCluster : IAsyncDisposable
         Config defaults = $$"""
             actorphysics {
               cluster { id = {{JsonSerializer.Serialize(_options.Name)}}, nodes = [ {{string.Join(", ", nodes)}} ] }
+              cluster.needs-all-founders = off   # a test may end a node before the first election
               node { id = {{node}}, restart-pause = 200 ms }
               groups = [ { id = 1, name = main, machine = kv, members = [ {{string.Join(", ", Enumerable.Range(1, _options.Nodes))}} ] } ]
               journal.connection-string = {{JsonSerializer.Serialize(new SqliteConnectionStringBuilder { DataSource = DatabaseOf(node) }.ToString())}}

@@ -21,6 +21,7 @@ namespace ActorPhysics.Akka;
 public static class ActorPhysicsHostingExtensions
 {
     private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(10);
+    private static readonly string[] PlacingKeys = ["cluster.nodes", "node.id", "journal.connection-string", "wal.dir", "archive.address"];
 
     /// <summary>
     /// Starts a node with the actor system, puts the actors of its machines into the registry, and adds the health checks <c>actorphysics.live</c> and
@@ -52,6 +53,7 @@ public static class ActorPhysicsHostingExtensions
         Config config = SystemDefaults.AddTo(TypedOptions.Over(options, replaced is null ? application : SystemDefaults.ResetRoles(application)));
         HostedNode hosted = replaced ?? new HostedNode { Options = options };
         (hosted.Options, hosted.IsDefault, hosted.FormsCluster) = (options, false, application.IsEmpty || !application.HasPath("akka.actor.provider"));
+        hosted.IsPlacedByHocon = !application.IsEmpty && PlacingKeys.Any(key => application.HasPath($"actorphysics.{key}"));
         builder.Setups.RemoveWhere(setup => setup is PhysicsSetup or DatabaseSetup);
         builder.AddHocon(config, HoconAddMode.Prepend);
         builder.AddSetup(builder.Setups.OfType<MultiDataOptionsSetup>().FirstOrDefault() ?? new MultiDataOptionsSetup());
@@ -64,7 +66,7 @@ public static class ActorPhysicsHostingExtensions
         // The node checks this too, but by then the port is open.
         if (config.GetString("akka.actor.provider") is "cluster" or "remote" && config.HasPath("akka.remote.dot-netty.tcp.hostname"))
         {
-            _ = SystemChecks.CheckTransport(config, builder.Setups.OfType<DotNettySslSetup>().FirstOrDefault());
+            SystemChecks.CheckTransport(config, builder.Setups.OfType<DotNettySslSetup>().FirstOrDefault());
         }
 
         builder.AddSetup(new PhysicsSetup(StateMachineRegistry.WithBuiltIns())

@@ -16,7 +16,8 @@ public sealed class ActorPhysicsOptions
 
     /// <summary>
     /// Turns continuous backup on: a folder that all nodes reach, or an address in S3 or Azure Blob Storage, such as <c>s3://backups/shop</c>.
-    /// An archive belongs to one cluster. See docs/operations/continuous-backup.md.
+    /// An archive belongs to one cluster. In Production the health is degraded until this is set, if only to <c>none</c>.
+    /// See docs/operations/continuous-backup.md.
     /// </summary>
     public string? Archive { get; set; }
 
@@ -71,7 +72,7 @@ public sealed class ActorPhysicsOptions
 
     /// <summary>
     /// True if the first start needs every founder, so that lost disks cannot lead to an empty cluster. With fewer than three founders it needs
-    /// every listed node. On by default with <c>AddActorPhysics</c>, and off with <c>WithActorPhysics</c>.
+    /// every listed node. On by default.
     /// </summary>
     public bool? NeedsAllFounders { get; set; }
 
@@ -115,13 +116,20 @@ public sealed class ActorPhysicsOptions
     /// <summary>The <c>host:port</c> at which <c>AddActorPhysicsMonitoring</c> serves metrics and the dashboard.</summary>
     public string? HttpAddress { get; set; }
 
+    /// <summary>What a viewer without a certificate must show to the dashboard. By default each start draws one, and logs it.</summary>
+    public string? DashboardToken { get; set; }
+
     /// <summary>Turns TLS on for <see cref="ClientAddress"/> and <see cref="HttpAddress"/>, which need it off loopback.</summary>
     public ActorPhysicsTlsOptions? Tls { get; set; }
 
-    /// <summary>
-    /// Refuses to start if Akka.Remote listens off loopback without mutual TLS. Off by default, which only warns. The template turns it on.
-    /// </summary>
+    /// <summary>Refuses to start if Akka.Remote listens off loopback without mutual TLS. On by default.</summary>
     public bool? NeedsRemoteTls { get; set; }
+
+    /// <summary>
+    /// Outside Development, <c>RunActorPhysicsAsync</c> refuses to start while a route has no rule for authorization.
+    /// Off by default. The template turns it on.
+    /// </summary>
+    public bool? NeedsAuthorization { get; set; }
 
     /// <summary>
     /// The folder for this node's files: its log or SQLite file, and its entities. It is created if its parent exists. It replaces

@@ -24,6 +24,7 @@ using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Wire.Machines;
 using Akka;
 using Akka.Actor;
@@ -69,6 +70,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         NodeDiscovery.StartIfConfigured(system, Settings.Options);
         if (!setup.IsInMemory)
         {
+            HostedNode.CheckStrayOptions(system);
+            DataDirectory.CheckArchive(system, Settings);
             DataDirectory.Prepare(system, Settings);
             Wal.OtherStoreCheck.Run(system, Settings);
         }
@@ -86,7 +89,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         StorageFailed = Settings.Wal?.Failure ?? Persistence.RollbackCheck.LossOf(system) ?? new TaskCompletionSource<string>().Task;
         _rules = new FoundingRules(Settings.Options);
         (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource<bool> started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
-        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict);
+        bool needsArchive = !setup.IsInMemory && NewStore.IsProduction(HostedNode.FindServices(system));
+        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict, needsArchive);
 
         // The node's actor and the client need each other, and the actor may ask first.
         var client = new TaskCompletionSource<ActorPhysicsClient>();

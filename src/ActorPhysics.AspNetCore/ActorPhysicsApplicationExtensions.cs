@@ -20,10 +20,6 @@ public static partial class ActorPhysicsApplicationExtensions
         app.UseStatusCodePages();
         app.UseEntityProblemDetails();
         app.Use(BadRequests.ExplainAsync);
-        foreach (string key in OptionBinder.FindKeysOutsideSection(app.Configuration))
-        {
-            KeyIgnored(app.Logger, key);
-        }
 
         // Mapping the probes would throw the mistake that RunActorPhysicsAsync reports.
         if (app.Services.FindActorPhysicsSettingsError() is not null)
@@ -46,7 +42,7 @@ public static partial class ActorPhysicsApplicationExtensions
         ArgumentNullException.ThrowIfNull(app);
         await using (app.ConfigureAwait(false))
         {
-            if ((app.Services.FindActorPhysicsSettingsError() ?? WebPorts.FindTaken(app)) is { } error)
+            if ((app.Services.FindActorPhysicsSettingsError() ?? OpenRoutes.FindRefusal(app) ?? WebPorts.FindTaken(app)) is { } error)
             {
                 await Console.Error.WriteLineAsync(error).ConfigureAwait(false);
                 Environment.ExitCode = ExitCodes.CannotStart;
@@ -70,11 +66,6 @@ public static partial class ActorPhysicsApplicationExtensions
     }
 
     private static HealthCheckOptions ChecksTagged(string tag) => new() { Predicate = check => check.Tags.Contains(tag) };
-
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "{Key} has no effect. Separate the parts of an option's key by a colon, or by two underscores in an environment variable.")]
-    private static partial void KeyIgnored(ILogger logger, string key);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The service is stopped during its start.")]
     private static partial void StoppedDuringStart(ILogger logger);

@@ -41,6 +41,7 @@ public static class ActorPhysicsBuilderExtensions
         builder.Services.AddHealthChecks();
         builder.Services.AddActorPhysicsMonitoring();
         builder.Services.AddEntityClient();
+        builder.Services.AddSingleton<OpenRoutes>();
         AddStrictRequests(builder.Services);
         if (builder is WebApplicationBuilder web)
         {
@@ -70,6 +71,7 @@ public static class ActorPhysicsBuilderExtensions
             var options = new ActorPhysicsOptions();
             configure(options);
             OptionBinder.Override(options, builder.Configuration.GetSection(OptionBinder.Section));
+            services.GetRequiredService<OpenRoutes>().AreRefused = options.NeedsAuthorization == true;
             AddDefaults(options, akka.Configuration.GetOrElse(Config.Empty));
             akka.WithActorPhysics(options);
             afterNode?.Invoke(akka, services);
@@ -89,8 +91,7 @@ public static class ActorPhysicsBuilderExtensions
     {
         bool IsUnset(string path) => !hocon.HasPath($"actorphysics.{path}");
 
-        // Nodes that have lost their disks must not found an empty cluster, and the last node stays up to be recovered from.
-        options.NeedsAllFounders ??= IsUnset("cluster.needs-all-founders") ? true : null;
+        // The last node stays up to be recovered from.
         options.StaysInMinority ??= IsUnset("node.stays-in-minority") ? true : null;
         options.DirectLink ??= IsUnset("node.direct-link") && options.ClientAddress is not null ? true : null;
         bool hasDatabase = options.ProviderName is not null || !IsUnset("journal.provider-name");

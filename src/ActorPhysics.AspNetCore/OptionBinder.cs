@@ -11,9 +11,21 @@ internal static class OptionBinder
 {
     public const string Section = "Physics";
 
-    /// <exception cref="PhysicsConfigurationException">A key is no option, or a list is given as one value.</exception>
+    private static readonly HashSet<string> MayBeEmpty =
+        new([Section, "Zone", "RestoreFrom", "RestoreTo", "RestoreHeld", "Nodes", "Admins", "Tls"], StringComparer.OrdinalIgnoreCase);
+
+    // For any other option, null takes back what an earlier file has set.
+    private static readonly HashSet<string> NeedValues =
+        new(["DataDirectory", "WalDirectory", "ConnectionString", "Archive"], StringComparer.OrdinalIgnoreCase);
+
+    /// <exception cref="PhysicsConfigurationException">A key is no option, a value is missing, or a list is given as one value.</exception>
     public static void Override(ActorPhysicsOptions options, IConfigurationSection settings)
     {
+        if (FindMissingValue(settings) is { } missing)
+        {
+            throw new PhysicsConfigurationException(missing);
+        }
+
         // The binder would append to these lists.
         if (settings.GetSection("Nodes").Exists())
         {
@@ -35,14 +47,24 @@ internal static class OptionBinder
         }
     }
 
-    /// <summary>Keys such as <c>Physics_NodeId</c>, which name an option but miss its section.</summary>
-    public static IEnumerable<string> FindKeysOutsideSection(IConfiguration configuration)
+    /// <summary>An empty value comes from a variable that is not set, and the binder would take it for the default.</summary>
+    private static string? FindMissingValue(IConfigurationSection setting)
     {
-        var options = typeof(ActorPhysicsOptions).GetProperties().Select(option => option.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        return configuration.GetChildren().Select(setting => setting.Key).Where(key =>
-            key.Split('_', '.') is [var section, var option, ..]
-            && section.Equals(Section, StringComparison.OrdinalIgnoreCase)
-            && options.Contains(option));
+        if (setting.GetChildren().ToArray() is [_, ..] children)
+        {
+            return children.Select(FindMissingValue).FirstOrDefault(found => found is not null);
+        }
+
+        bool isMissing = setting.Value is null
+            ? NeedValues.Contains(setting.Key)
+            : setting.Value.Length == 0 && !MayBeEmpty.Contains(setting.Key);
+        if (!isMissing)
+        {
+            return null;
+        }
+
+        string remedy = setting.Key.Equals("Archive", StringComparison.OrdinalIgnoreCase) ? "write 'none'" : "remove it";
+        return $"{setting.Path} is {(setting.Value is null ? "null" : "empty")}. Give it a value, or {remedy}.";
     }
 
     private static IEnumerable<string> FindMistakes(IConfigurationSection section, Type type)

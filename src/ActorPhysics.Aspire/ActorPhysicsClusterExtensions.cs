@@ -46,7 +46,7 @@ public static class ActorPhysicsClusterExtensions
             check, services => new MajorityHealthCheck(projects, services.GetRequiredService<ResourceNotificationService>()), null, null));
         return builder.AddResource(cluster)
             .WithInitialState(new() { ResourceType = "ActorPhysics", State = KnownResourceStates.Starting, Properties = [] })
-            .WithUrl($"http://{ClusterLayout.AddressOf(layout.DashboardPortOf(1))}/", DashboardTitle)
+            .WithUrl($"http://{ClusterLayout.AddressOf(layout.DashboardPortOf(1))}/?token={layout.DashboardToken}", DashboardTitle)
             .WithHealthCheck(check)
             .OnInitializeResource(StartAsync)
             .WithNodes(node => node.WithParentRelationship(cluster));
@@ -100,6 +100,7 @@ public static class ActorPhysicsClusterExtensions
             .WithEnvironment("Physics__NodeId", id.ToString(CultureInfo.InvariantCulture))
             .WithEnvironment("Physics__DataDirectory", layout.FolderOf(id))
             .WithEnvironment("Physics__ClientAddress", ClusterLayout.AddressOf(layout.ClientPortOf(id)))
+            .WithEnvironment("Physics__DashboardToken", layout.DashboardToken)
             .WithEnvironment("Physics__HttpAddress", ClusterLayout.AddressOf(layout.DashboardPortOf(id)));
         foreach (int peer in layout.NodeIds)
         {
@@ -112,7 +113,11 @@ public static class ActorPhysicsClusterExtensions
 
         // The dashboard has a web server of its own, so its port must stay out of ASPNETCORE_URLS.
         return node.WithEndpointsInEnvironment(endpoint => endpoint.Name != Dashboard)
-            .WithUrlForEndpoint(Dashboard, url => url.DisplayText = DashboardTitle)
+            .WithUrlForEndpoint(Dashboard, url =>
+            {
+                url.DisplayText = DashboardTitle;
+                url.Url = $"{url.Url.TrimEnd('/')}/?token={layout.DashboardToken}";
+            })
             .WithUrlForEndpoint("client", url => url.DisplayLocation = UrlDisplayLocation.DetailsOnly)
             .WithUrlForEndpoint("remote", url => url.DisplayLocation = UrlDisplayLocation.DetailsOnly)
             .WithHttpHealthCheck("/readyz", endpointName: Dashboard)

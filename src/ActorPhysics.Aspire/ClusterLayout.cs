@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+
 namespace ActorPhysics.Aspire;
 
 /// <summary>The ports and folders of a local cluster. Nodes store each other's addresses, so the ports are the same in every run.</summary>
@@ -16,6 +18,8 @@ internal sealed record ClusterLayout(int NodeCount, int FirstPort, string Folder
     public int DashboardPortOf(int node) => ClientPortOf(node) + 10;
 
     public int RemotePortOf(int node) => ClientPortOf(node) + 20;
+
+    public string DashboardToken { get; } = RandomNumberGenerator.GetHexString(32, lowercase: true);
 
     public string FolderOf(int node) => Path.Combine(Folder, FormattableString.Invariant($"node{node}"));
 

@@ -17,7 +17,7 @@ internal static class LocalClusterFiles
     public static string NewClusterId() => $"local-{Guid.NewGuid():N}";
 
     /// <returns>The file of each node.</returns>
-    public static string[] Write(string folder, int nodes, int basePort, string? include, bool withSpaces, int? httpPort = null)
+    public static string[] Write(string folder, int nodes, int basePort, string? include, bool withSpaces, int? httpPort = null, string? token = null)
     {
         string common = Path.Combine(folder, CommonName);
         if (!File.Exists(common))
@@ -31,6 +31,7 @@ internal static class LocalClusterFiles
         {
             files[node - 1] = Path.Combine(folder, $"n{node}.conf");
             string http = httpPort is null ? "" : string.Create(CultureInfo.InvariantCulture, $"actorphysics.http.address = \"127.0.0.1:{httpPort + node - 1}\"\n");
+            http += token is null ? "" : $"actorphysics.http.dashboard-token = \"{token}\"\n";
             File.WriteAllText(files[node - 1], OneNode(folder, node) + LocalByzantineFiles.SettingsOf(folder, node) + http);
         }
 

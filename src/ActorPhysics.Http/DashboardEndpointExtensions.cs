@@ -18,12 +18,12 @@ public static class DashboardEndpointExtensions
     /// Serves the dashboard through the node of <c>AddActorPhysics</c> or <c>WithActorPhysics</c>, or one registered as <see cref="IMonitoredNode"/>.
     /// Whoever passes the application's authorization sees all of it but the entities themselves: see <see cref="ShowEntitiesTo"/>.
     /// </summary>
-    /// <returns>Call <c>RequireAuthorization</c> on it. If clients of the cluster need certificates, the page is refused until the application has a rule for it.</returns>
+    /// <returns>Call <c>RequireAuthorization</c> on it. The page is refused until the application has a rule for it.</returns>
     public static IEndpointConventionBuilder MapActorPhysicsDashboard(this IEndpointRouteBuilder endpoints, string prefix = DefaultPrefix)
     {
         DashboardSite? site = null;
         return Map(endpoints, prefix, (context, path) => NodeOf(context.RequestServices) is { } node
-            ? ServeAsync(site ??= new DashboardSite(new NodeSource(node)), context, path, node.Options.Transport.Tls is { Enabled: true, RequireClientCertificate: true })
+            ? ServeAsync(site ??= new DashboardSite(new NodeSource(node)), context, path)
             : DashboardSite.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, "no ActorPhysics node has started in this application: add one, or pass a client to MapActorPhysicsDashboard"));
     }
 
@@ -32,9 +32,8 @@ public static class DashboardEndpointExtensions
     public static IEndpointConventionBuilder MapActorPhysicsDashboard(this IEndpointRouteBuilder endpoints, ActorPhysicsClient client, string prefix = DefaultPrefix)
     {
         ArgumentNullException.ThrowIfNull(client);
-        var source = new ClientSource(client);
-        var site = new DashboardSite(source);
-        return Map(endpoints, prefix, (context, path) => ServeAsync(site, context, path, needsRule: source.IsPrivileged));
+        var site = new DashboardSite(new ClientSource(client));
+        return Map(endpoints, prefix, (context, path) => ServeAsync(site, context, path));
     }
 
     /// <summary>
@@ -66,9 +65,9 @@ public static class DashboardEndpointExtensions
         services.GetService<IMonitoredNode>()
         ?? (MonitoredNodes.ByApplication.TryGetValue(services.GetRequiredService<IHostApplicationLifetime>(), out IMonitoredNode? node) ? node : null);
 
-    private static async Task ServeAsync(DashboardSite site, HttpContext context, string path, bool needsRule)
+    private static async Task ServeAsync(DashboardSite site, HttpContext context, string path)
     {
-        if (needsRule && !await HasAuthorizationRuleAsync(context).ConfigureAwait(false))
+        if (!await HasAuthorizationRuleAsync(context).ConfigureAwait(false))
         {
             await DashboardSite.RefuseAsync(context, StatusCodes.Status403Forbidden, "say who may see the dashboard: call RequireAuthorization() or AllowAnonymous() on MapActorPhysicsDashboard()")
                 .ConfigureAwait(false);

@@ -32,12 +32,14 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly MeterProvider _meters;
     private readonly IHost _host;
+    private readonly DashboardToken? _token;
     private volatile Func<Task<NodeStatus>>? _status;
     private volatile NodeDashboard? _dashboard;
 
     private MonitoringEndpoint(NodeOptions options, HostPort address, ILogger logger)
     {
         (_options, _logger) = (options, logger);
+        _token = address.IsLoopback ? new DashboardToken(options.Http) : null;
         IPEndPoint[] endpoints = ListenAddresses.Resolve(address, logger);
         TlsCredentials? credentials = options.Http.UsesTls ? new TlsCredentials(options.Transport.Tls.ToOptions(), logger) : null;
         _meters = Sdk.CreateMeterProviderBuilder()
@@ -69,6 +71,7 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
         try
         {
             await endpoint._host.StartAsync(cancellation).ConfigureAwait(false);
+            endpoint._token?.Announce(loggers.CreateLogger(DashboardToken.Category));
             return endpoint;
         }
         catch (Exception cause)
@@ -93,7 +96,7 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
     /// <summary>Names the source of the probes' answers. The dashboard is served only if that is a node's own <see cref="IMonitoredNode.GetStatusAsync"/>.</summary>
     public void Watch(Func<Task<NodeStatus>> status)
     {
-        _dashboard = status?.Target is IMonitoredNode node ? new NodeDashboard(node, _options.Http.Address is { IsLoopback: true }) : null;
+        _dashboard = status?.Target is IMonitoredNode node ? new NodeDashboard(node, _token) : null;
         _status = status;
     }
 
@@ -194,7 +197,7 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
             Health health = node is not null
                 ? await node.GetHealthAsync(cancellation).WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false)
                 : Health.OfNode(await read().WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false));
-            return needsReady ? (health.Level != HealthLevel.Unhealthy, health.ToString()) : (true, "alive");
+            return needsReady ? (health.Level != HealthLevel.Unhealthy, health.WithoutData().ToString()) : (true, "alive");
         }
         catch (Exception cause) when (!cancellation.IsCancellationRequested)
         {

@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Hosting;
@@ -94,6 +95,34 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_relative_archive_an_unexpanded_file_and_a_misnamed_section_are_refused()
+    {
+        await AssertRefusedAsync("The archive would begin in", $"DataDirectory={Folder}", "Archive=new-archive");
+        await AssertRefusedAsync("has the variable ${NODE}", "Journal=Sql", $"ConnectionString=Data Source={_volume}/${{NODE}}.db");
+
+        await using WebApplication app = WebApplication.CreateSlimBuilder([$"--Physic:DataDirectory={Folder}"])
+            .AddActorPhysics("bank", physics => physics.AddEntity<Account>("account")).Build();
+        ActorSystem system = app.Services.GetRequiredService<ActorSystem>();
+        Assert.StartsWith("Physic:DataDirectory has no effect", Assert.Throws<PhysicsConfigurationException>(system.GetActorPhysics).Message);
+        await system.Terminate();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false, "Archive=none")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
+    public async Task In_production_the_health_asks_for_an_archive_or_for_none(bool asks, params string[] settings)
+    {
+        await using WebApplication app = Service([$"DataDirectory={Folder}", .. settings]);
+        await app.StartAsync(CancellationToken.None);
+
+        var health = Health.OfNode(await app.Services.GetRequiredService<ActorSystem>().GetActorPhysics().GetStatusAsync());
+        await app.StopAsync(CancellationToken.None);
+
+        Assert.Equal(asks, $"{health}".Contains("there is no continuous backup", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_missing_parent_and_a_file_are_refused()
     {
         await AssertRefusedAsync("does not exist", $"DataDirectory={Folder}/node");
@@ -102,9 +131,9 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Theory]
-    [InlineData("must be the path", "DataDirectory=")]
+    [InlineData("is empty", "DataDirectory=")]
     [InlineData("must be the path", "DataDirectory=Data Source=node.db")]
-    [InlineData("must be the path", "DataDirectory=~/data")]
+    [InlineData("only a shell expands", "DataDirectory=~/data")]
     [InlineData("and ConnectionString", "DataDirectory=a", "ConnectionString=Data Source=b.db")]
     [InlineData("and WalDirectory", "DataDirectory=a", "WalDirectory=b")]
     public async Task A_mistake_is_found_before_the_start(string error, params string[] settings)

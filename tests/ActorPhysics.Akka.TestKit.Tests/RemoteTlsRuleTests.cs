@@ -11,11 +11,10 @@ public sealed class RemoteTlsRuleTests
     [InlineData("bank-1.example", "", "in plain text")]
     [InlineData("127.0.0.1", "public-hostname = bank", "listens on 0.0.0.0")]
     [InlineData("192.0.2.1", "enable-ssl = on, ssl.suppress-validation = on", "without checking certificates")]
-    public void Unprotected_remoting_is_refused_only_on_request(string host, string tcp, string reason)
+    public void Unprotected_remoting_is_refused_unless_the_settings_accept_it(string host, string tcp, string reason)
     {
-        Assert.Contains(reason, FindError(needsTls: true, host, tcp), StringComparison.Ordinal);
+        Assert.Contains(reason, FindError(needsTls: null, host, tcp), StringComparison.Ordinal);
         Assert.Null(FindError(needsTls: true, host, tcp, "--Physics:NeedsRemoteTls=false"));
-        Assert.Null(FindError(needsTls: null, host, tcp));
     }
 
     [Theory]

@@ -27,7 +27,7 @@ public sealed class TemplateRouteTests
         Config settings = app.Services.GetRequiredService<AkkaConfigurationBuilder>().Configuration.Value.GetConfig("actorphysics");
 
         Assert.Contains("4001", Assert.Single(settings.GetValue("cluster.nodes").GetArray()).ToString(), StringComparison.Ordinal);
-        Assert.Equal((false, true), (settings.GetBoolean("node.stays-in-minority"), settings.GetBoolean("cluster.needs-all-founders")));
+        Assert.False(settings.GetBoolean("node.stays-in-minority", @default: true));
     }
 
     [Theory]
@@ -37,7 +37,8 @@ public sealed class TemplateRouteTests
     {
         await using var factory = new WebApplicationFactory<Program>();
         using HttpClient http = factory
-            .WithWebHostBuilder(web => web.UseEnvironment(environment).ConfigureServices(services => services.UseActorPhysicsInMemory()))
+            .WithWebHostBuilder(web => web.UseEnvironment(environment).UseSetting("Physics:NeedsAuthorization", "false")
+                .ConfigureServices(services => services.UseActorPhysicsInMemory()))
             .CreateClient();
         (string Body, string Named)[] mistakes =
         [

@@ -45,8 +45,8 @@ public sealed class TemplateRuleTests
     [InlineData("empty")]
     [InlineData("entity")]
     [InlineData("machine")]
-    public void A_new_service_asks_for_TLS_off_loopback(string kind) =>
-        Assert.Contains("physics.NeedsRemoteTls = true;", File.ReadAllText(Path.Combine(Template, kind, "Program.cs")), StringComparison.Ordinal);
+    public void A_new_service_asks_for_authorization(string kind) =>
+        Assert.Contains("physics.NeedsAuthorization = true;", File.ReadAllText(Path.Combine(Template, kind, "Program.cs")), StringComparison.Ordinal);
 
     private static IEnumerable<string> FilesIn(string folder, string pattern) => Directory.GetFiles(folder, pattern, SearchOption.AllDirectories)
         .Where(file => !Path.GetRelativePath(folder, file).Split(Path.DirectorySeparatorChar).Intersect(["bin", "obj"]).Any());

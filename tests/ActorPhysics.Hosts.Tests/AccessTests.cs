@@ -180,6 +180,24 @@ public sealed class AccessTests : IDisposable
 
     [Theory]
     [BothHosts]
+    public async Task Without_grants_only_a_nodes_own_certificate_is_admitted(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, TlsSettings()).StartAsync();
+
+        foreach (string name in (string[])["another-service", "node-mail.test"])
+        {
+            var refusal = await Assert.ThrowsAsync<ClusterUnreachableException>(() => ConnectAsync(cluster, name));
+            Assert.Contains($"Physics__Tls__Admins__0={name}", refusal.Message, StringComparison.Ordinal);
+        }
+
+        await using ActorPhysicsClient node = await ConnectAsync(cluster, "node-7.test");
+        var main = new KvClient(node, new GroupId(1));
+        await main.PutAsync("key", Value);
+        Assert.Equal(Value, (await main.GetAsync("key")).Result.Value?.ToArray());
+    }
+
+    [Theory]
+    [BothHosts]
     public async Task An_unknown_key_in_a_grant_stops_the_start(Host host)
     {
         await using var cluster = new HostCluster(host, nodes: 1, $"{TlsSettings()}\naccess.grants = [ {{ client = a, role = read, restricted-to = orders }} ]");

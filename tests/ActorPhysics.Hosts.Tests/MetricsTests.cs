@@ -29,7 +29,7 @@ public sealed class MetricsTests : IDisposable
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri($"http://127.0.0.1:{LoopbackPorts.Find(1)[0]}") };
 
-    private string Endpoint => $"http.address = \"{_http.BaseAddress!.Authority}\"";
+    private string Endpoint => $"http.address = \"{_http.BaseAddress!.Authority}\", http.dashboard-token = {Dashboard.ParcelService.Token}";
 
     public void Dispose() => _http.Dispose();
 
@@ -61,6 +61,7 @@ public sealed class MetricsTests : IDisposable
         await UntilAsync("health", values => values is [1]);
 
         JsonNode view = null!;
+        await _http.GetStringAsync($"/?token={Dashboard.ParcelService.Token}");
         await HostCluster.UntilAsync(async () => (view = JsonNode.Parse(await _http.GetStringAsync("/cluster.json"))!)["nodes"]![0]!["capacity"] is not null);
         Assert.Equal("""{"space":"events","stream":"orders","consumer":"billing","events":3}""", view["consumers"]![0]!.ToJsonString());
         Assert.Contains("max-state-bytes", (string?)view["nodes"]![0]!["capacity"]!["quotaReached"], StringComparison.Ordinal);

@@ -12,7 +12,8 @@ internal sealed class PartitionedCluster(Host host, string settings = "")
     public const string PatientResolver = "akka.cluster.split-brain-resolver.stable-after = 10 m";
 
     /// <summary>All messages between Akka.NET nodes take Akka.Remote, in plain text.</summary>
-    public const string RemotingAlone = $"{PatientResolver}\nactorphysics.node.direct-link = off\nakka.remote.dot-netty.tcp.enable-ssl = off";
+    public const string RemotingAlone =
+        PatientResolver + "\nactorphysics.node { direct-link = off, needs-remote-tls = off }\nakka.remote.dot-netty.tcp.enable-ssl = off";
 
     private const string Groups = """
         groups = [ { id = 1, name = main, members = [1, 2, 3] }, { id = 2, name = config, machine = config, members = [1, 2, 3] } ]

@@ -10,7 +10,7 @@ public static class Routes
 {
     public static WebApplication MapAgents(this WebApplication app)
     {
-        app.UseActorPhysics().MapActorPhysicsDashboard();
+        app.UseActorPhysics().MapActorPhysicsDashboard().AllowAnonymous();   // the sample has no sign-in
         app.MapGet("/", () => Resource("index.html", "text/html"));
         app.MapGet("/chat.js", () => Resource("chat.js", "text/javascript"));
 

@@ -26,7 +26,7 @@ internal static class Program
         app.MapRuns();
         app.MapSupport();
         app.MapLivePage();
-        app.MapActorPhysicsDashboard();
+        app.MapActorPhysicsDashboard().AllowAnonymous();   // the sample has no sign-in
         app.MapOpenApi();
         return app.RunActorPhysicsAsync();
     }

@@ -23,6 +23,7 @@ internal sealed class Deployment : IDisposable
         _processes.Environment["DOTNET_STARTUP_HOOKS"] = typeof(StartupHook).Assembly.Location;
         _processes.Environment["DOTNET_hostBuilder__reloadConfigOnChange"] = "false";
         _processes.Environment["Logging__LogLevel__Default"] = "Warning";
+        _processes.Environment["Physics__Archive"] = "none";
         _processes.Environment["no_proxy"] = "127.0.0.1";
     }
 

@@ -73,6 +73,7 @@ internal static class InMemorySettings
         options.Archive = null;
         options.Tls = null;
         options.NeedsRemoteTls = false;
+        options.DashboardToken = null;
         options.DataDirectory = null;
         if (builder.Configuration is { HasValue: true, Value: { IsEmpty: false } application } && application.HasPath("actorphysics.cluster.nodes"))
         {

@@ -24,9 +24,7 @@ internal sealed class RemoteTls(TlsCredentials credentials, string cluster)
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
     private readonly HandshakeLog _refusals = new(TimeProvider.System);
-    private readonly Regex _nodeName = new(
-        $@"\A{string.Join("[0-9]+", credentials.Options.NodeNamePattern.Replace("{cluster}", cluster, StringComparison.Ordinal).Split("{node}").Select(Regex.Escape))}\z",
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
+    private readonly Regex _nodeName = NodeNames.Matcher(credentials.Options.NodeNamePattern, cluster);
 
     /// <summary>Null unless both Akka.Remote and our transport have TLS on, and Akka has no certificate of its own.</summary>
     /// <exception cref="PhysicsConfigurationException">The settings or the files cannot be used.</exception>

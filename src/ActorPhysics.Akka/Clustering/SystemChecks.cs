@@ -47,9 +47,13 @@ internal static class SystemChecks
         PluginChecks.CheckNotCircular(config, settings.SnapshotStore, "snapshot-store");
         PluginChecks.CheckClass(config, settings.Journal);
         PluginChecks.CheckClass(config, settings.SnapshotStore);
+        if (!self.HasLocalScope)
+        {
+            CheckTransport(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!));
+        }
+
         string?[] warnings =
         [
-            self.HasLocalScope ? null : CheckTransport(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!)),
             self.HasLocalScope || settings.Nodes.Length == 1 || $"{self.Host}:{self.Port}" == settings.Options.OwnNode.Address.ToString() ? null
                 : $"actorphysics.cluster.nodes has this node at {settings.Options.OwnNode.Address}, but the actor system is at {self}: other nodes will ignore it",
             system.Settings.HasCluster ? DowningRisk(config, Cluster.Get(system).Settings, settings) : null,
@@ -77,20 +81,17 @@ internal static class SystemChecks
     }
 
     /// <summary>Call it only for a system with remoting.</summary>
-    /// <returns>A risk that the settings accept, or null.</returns>
-    /// <exception cref="PhysicsConfigurationException">There is a risk, and the settings ask for TLS.</exception>
-    public static string? CheckTransport(Config config, DotNettySslSetup? tls)
+    /// <exception cref="PhysicsConfigurationException">The port is unprotected, and the settings do not accept that.</exception>
+    public static void CheckTransport(Config config, DotNettySslSetup? tls)
     {
-        bool needsTls = PhysicsSettings.Parse("node.needs-remote-tls", key => config.GetBoolean($"{PhysicsSettings.SectionName}.{key}"));
-        string? risk = TransportRisk(config, tls);
-        if (risk is not null && needsTls)
+        bool needsTls = PhysicsSettings.Parse(
+            "node.needs-remote-tls", key => config.GetBoolean($"{PhysicsSettings.SectionName}.{key}", @default: true));
+        if (needsTls && TransportRisk(config, tls) is { } risk)
         {
             throw new PhysicsConfigurationException(
-                $"{risk}, with the options Tls and Tls.CoversRemoting. If only the nodes can reach the port, you can instead set the option "
-                + "NeedsRemoteTls to false, as with Physics__NeedsRemoteTls=false.");
+                $"{risk}, with the options Tls and Tls.CoversRemoting. If only the nodes can reach the port, you can instead set "
+                + "Physics__NeedsRemoteTls=false, or in HOCON actorphysics.node.needs-remote-tls = off.");
         }
-
-        return risk;
     }
 
     internal static string? TransportRisk(Config config, DotNettySslSetup? tls)

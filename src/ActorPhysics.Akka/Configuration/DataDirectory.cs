@@ -102,6 +102,16 @@ internal static class DataDirectory
         }
     }
 
+    /// <inheritdoc cref="CheckNewStore(ActorSystem, string, string?)" path="/exception"/>
+    public static void CheckArchive(ActorSystem system, PhysicsSettings settings)
+    {
+        const string Example = "Physics__Archive=/mnt/backups";
+        if (NewStore.FindArchiveRefusal(settings.Options.Archive, HostedNode.FindServices(system), Example) is { } refusal)
+        {
+            throw new PhysicsConfigurationException(refusal);
+        }
+    }
+
     /// <summary>Call it for a path that holds no data yet.</summary>
     /// <param name="setting">The setting that gives the path; null if it is the default or <c>DataDirectory</c>.</param>
     /// <exception cref="PhysicsConfigurationException">A <see cref="NewStore"/> may not begin there.</exception>
@@ -174,7 +184,7 @@ internal static class DataDirectory
     private static string FullPathOf(string path)
     {
         bool isConnectionString = path.StartsWith("Data Source=", StringComparison.OrdinalIgnoreCase);
-        if (string.IsNullOrWhiteSpace(path) || isConnectionString || path[0] == '~' || path.AsSpan().ContainsAny(Path.GetInvalidPathChars()))
+        if (string.IsNullOrWhiteSpace(path) || isConnectionString || path.AsSpan().ContainsAny(Path.GetInvalidPathChars()))
         {
             throw new PhysicsConfigurationException($"DataDirectory must be the path of a folder, such as /data/node, and is '{path}'.");
         }

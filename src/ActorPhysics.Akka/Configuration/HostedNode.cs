@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.DependencyInjection;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Akka.Configuration;
 
@@ -11,6 +13,9 @@ internal sealed class HostedNode : Setup
 
     /// <summary>The application configures no clustering, so the node joins the others by itself.</summary>
     public bool FormsCluster { get; set; }
+
+    /// <summary>The application's own HOCON says where the node or its data is.</summary>
+    public bool IsPlacedByHocon { get; set; }
 
     /// <summary>The node exists only because the persistence plugins need one. A later <c>WithActorPhysics</c> replaces it.</summary>
     public bool IsDefault { get; set; }
@@ -25,6 +30,15 @@ internal sealed class HostedNode : Setup
     public TaskCompletionSource<Exception>? Refused { get; set; }
 
     public static HostedNode? Of(ActorSystem system) => system.Settings.Setup.Get<HostedNode>() is { HasValue: true } found ? found.Value : null;
+
+    /// <inheritdoc cref="StrayOptions.Check" path="/exception"/>
+    public static void CheckStrayOptions(ActorSystem system)
+    {
+        if (Of(system) is { } node && FindServices(system)?.GetService<IConfiguration>() is { } configuration)
+        {
+            new StrayOptions(configuration, node.Options).Check(checksSections: !node.IsPlacedByHocon);
+        }
+    }
 
     /// <summary>Null for a system without dependency injection.</summary>
     public static IServiceProvider? FindServices(ActorSystem system) =>

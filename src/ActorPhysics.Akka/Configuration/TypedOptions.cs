@@ -36,7 +36,7 @@ internal static class TypedOptions
             ("cluster.restore-to", Text(options.RestoreTo is "" ? null : options.RestoreTo)),
             ("cluster.restore-held", Switch(options.RestoreHeld)),
             ("cluster.restore-erased", Switch(options.RestoreErased)),
-            ("archive.address", Text(options.Archive is "" ? null : options.Archive)),
+            ("archive.address", Text(options.Archive)),
             ("archive.retention", options.ArchiveRetentionDays is { } days ? $"{days} d" : null),
             ("cluster.needs-all-founders", Switch(options.NeedsAllFounders)),
             ("cluster.keep-founding", Text(options.KeepFounding)),
@@ -55,6 +55,7 @@ internal static class TypedOptions
             ("entities.local-reads", Switch(options.LocalReads)),
             ("effects.drain-timeout", options.DrainSeconds is { } seconds ? $"{seconds} s" : null),
             ("http.address", Text(options.HttpAddress)),
+            ("http.dashboard-token", Text(options.DashboardToken)),
             ("http.always-tls", options is { Tls: not null, HttpAddress: not null } ? "on" : null),
             ("transport.tls.enabled", options.Tls is null ? null : "on"),
             ("transport.tls.certificate", Text(options.Tls?.Certificate)),
@@ -93,8 +94,9 @@ internal static class TypedOptions
         bool hasId = options.NodeId is not null || application.HasPath("actorphysics.node.id");
         bool hasGroups = options.HasGroups;
         bool listsNodes = options.Nodes.Count > 0;
-        string? problem = options switch
+        string? problem = FindRawText(options) ?? FindRawText(options.Tls, "Tls.") ?? options switch
         {
+            { Archive: "" } => "Archive is empty, as from a variable that is not set. Name the archive, or write 'none'",
             _ when !hasId && (discovers || options.Nodes.Count > 1) => "NodeId must be set: every node has a number of its own, the same at every start",
             _ when discovers && listsNodes => "set either Nodes or DiscoveryService",
             _ when listsNodes && options.NodeId > options.Nodes.Count =>
@@ -120,6 +122,16 @@ internal static class TypedOptions
             throw new PhysicsConfigurationException($"{nameof(ActorPhysicsOptions)}: {problem}");
         }
     }
+
+    /// <summary>A connection string is left out, because its password may have any characters.</summary>
+    private static string? FindRawText(object? options, string prefix = "") => (
+        from option in options?.GetType().GetProperties() ?? []
+        where option.Name != nameof(ActorPhysicsOptions.ConnectionString)
+        let value = option.GetValue(options)
+        from text in value as IEnumerable<string?> ?? [value as string]
+        let problem = RawText.FindProblem(text)
+        where problem is not null
+        select $"{prefix}{option.Name} {problem}").FirstOrDefault();
 
     // An empty use-lease is Akka's default, which earlier calls on the builder may have added.
     public static Config WithLeases(Config config, string group) => string.Concat(

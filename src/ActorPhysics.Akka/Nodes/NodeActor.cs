@@ -339,6 +339,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             ScrubDamagedFiles = _settings.Wal?.Damaged is { } damaged ? damaged.Scrub : null,
             ClusterSplit = _findings.ClusterSplit,
             HostProblem = _findings.Problem,
+            NeedsArchive = _findings.NeedsArchive,
             OnFailure = _setup.OnFailure,
             WatchAttempt = _setup.WatchAttempt,
             Entities = _entities,

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -86,10 +87,10 @@ internal sealed class DatabaseSetup(Config early) : Setup
     /// <summary>That a file exists proves nothing, since it may be the application's own and come with each release.</summary>
     private static void CheckNewFiles(ActorSystem system, PluginDatabase[] files)
     {
-        PluginDatabase? relative = Array.Find(files, file => !Path.IsPathRooted(file.GivenPath));
-        if (relative is not null && !Array.Exists(files, file => file.HasRows("actorphysics/")))
+        PluginDatabase? doubtful = Array.Find(files, file => !Path.IsPathRooted(file.GivenPath) || RawText.FindProblem(file.GivenPath) is not null);
+        if (doubtful is not null && !Array.Exists(files, file => file.HasRows("actorphysics/")))
         {
-            DataDirectory.CheckNewStore(system, relative);
+            DataDirectory.CheckNewStore(system, doubtful);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Protocol.ControlPlane;
@@ -65,7 +66,13 @@ internal static class ClusterCommand
         using PosixSignalRegistration hungUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
         LocalByzantineFiles.Prepare(data, count, model);
         Directory.CreateDirectory(data);
-        string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort);
+        string? token = httpPort is null ? null : RandomNumberGenerator.GetHexString(32, lowercase: true);
+        string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort, token);
+        if (token is not null)
+        {
+            await Console.Error.WriteLineAsync($"dashboard: http://127.0.0.1:{httpPort}/?token={token}").ConfigureAwait(false);
+        }
+
         if (host == NodeHost.Akka)
         {
             LocalAkkaFiles.Extend(Path.GetFullPath(data), files, basePort, httpPort, journal);

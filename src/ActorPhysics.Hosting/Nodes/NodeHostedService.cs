@@ -20,8 +20,10 @@ internal sealed class NodeHostedService(
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
         string folder = options.Node.DataDir;
-        if (options.Journal.Kind != JournalKind.Memory && !DataFolder.Exists(folder)
-            && NewStore.FindRefusal(folder, services, "actorphysics.node.data-dir = /data/node") is { } refusal)
+        bool isNew = options.Journal.Kind != JournalKind.Memory && !DataFolder.Exists(folder);
+        string? refusal = isNew ? NewStore.FindRefusal(folder, services, "actorphysics.node.data-dir = /data/node") : null;
+        refusal ??= NewStore.FindArchiveRefusal(options.Archive, services, "actorphysics.archive.address = /mnt/backups");
+        if (refusal is not null)
         {
             throw new NodeStartException(refusal);
         }

@@ -1,3 +1,5 @@
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -16,14 +18,40 @@ internal static class NewStore
     /// <returns>Null if the store may begin there.</returns>
     public static string? FindRefusal(string path, IServiceProvider? services, string example)
     {
+        if (RawText.FindProblem(path) is { } problem)
+        {
+            return $"The path '{path}' {problem}.";
+        }
+
+        return FindRemedy(path, services, example) is { } remedy
+            ? $"The node would start empty in {Path.GetFullPath(path)}, which depends on the current folder. {remedy}"
+            : null;
+    }
+
+    /// <summary>As <see cref="FindRefusal"/>, for an archive in a folder.</summary>
+    public static string? FindArchiveRefusal(ArchiveSettings archive, IServiceProvider? services, string example)
+    {
+        if (!ArchiveSettings.NamesArchive(archive.Address) || ArchiveStores.IsRemote(archive.Address)
+            || Directory.Exists(archive.Address) || FindRemedy(archive.Address, services, example) is not { } remedy)
+        {
+            return null;
+        }
+
+        return $"The archive would begin in {Path.GetFullPath(archive.Address)}, which depends on the current folder. {remedy}";
+    }
+
+    public static bool IsProduction(IServiceProvider? services) =>
+        services?.GetService<IHostEnvironment>()?.IsProduction() == true;
+
+    private static string? FindRemedy(string path, IServiceProvider? services, string example)
+    {
         IHostEnvironment? environment = services?.GetService<IHostEnvironment>();
         if (environment is null || environment.IsDevelopment() || Path.IsPathRooted(path))
         {
             return null;
         }
 
-        return $"The node would start empty in {Path.GetFullPath(path)}, which depends on the current folder. "
-            + $"In the environment {environment.EnvironmentName}, give an absolute path on a disk that outlives "
+        return $"In the environment {environment.EnvironmentName}, give an absolute path on a disk that outlives "
             + $"deployments, such as {example}. If the node has run before, name the place of its data. "
             + "On a developer's machine, set DOTNET_ENVIRONMENT=Development instead.";
     }

@@ -9,10 +9,11 @@ using Microsoft.AspNetCore.Http;
 namespace ActorPhysics.Http.Dashboard;
 
 /// <summary>The dashboard on a node's own endpoint, where a viewer needs what a client needs: a certificate and its roles.</summary>
-/// <param name="isOnLoopback">Whether the endpoint listens only there.</param>
-internal sealed class NodeDashboard(IMonitoredNode node, bool isOnLoopback)
+/// <param name="token">Stands in for a certificate. Null off loopback.</param>
+internal sealed class NodeDashboard(IMonitoredNode node, DashboardToken? token)
 {
-    private static readonly string[] ProxyHeaders = ["Forwarded", "Via", "X-Forwarded-For", "X-Real-IP"];
+    private const string LacksToken = "open the address with the token, which the node logs at its start "
+        + $"(category {DashboardToken.Category}, level Information), or add ?token= with the option DashboardToken";
 
     private readonly DashboardSite _site = new(new NodeSource(node));
 
@@ -29,13 +30,21 @@ internal sealed class NodeDashboard(IMonitoredNode node, bool isOnLoopback)
             return DashboardSite.RefuseAsync(context, StatusCodes.Status403Forbidden, refusal);
         }
 
-        // An endpoint that asks for no certificate may have been opened to others for its figures.
-        bool isKnown = certificate is not null || IsLocal(context.Request);
-        string? withheld = isKnown ? null : "entities are shown only to a client certificate, or on loopback without a proxy";
-        return _site.ServeAsync(context, context.Request.Path.Value!, new Viewer(viewer, withheld));
-    }
+        string path = context.Request.Path.Value!;
+        if (certificate is not null || token?.Admits(context) == true)
+        {
+            return _site.ServeAsync(context, path, new Viewer(viewer, EntitiesWithheld: null));
+        }
 
-    private bool IsLocal(HttpRequest request) => isOnLoopback && !ProxyHeaders.Any(request.Headers.ContainsKey);
+        // Off loopback a grant for everybody has opened the page. On loopback only the figures are open, as /metrics is.
+        if (token is not null && path is "/cluster.json" or "/group.json")
+        {
+            return DashboardSite.RefuseAsync(context, StatusCodes.Status403Forbidden, LacksToken);
+        }
+
+        string withheld = token is null ? "entities are shown only to a client certificate" : LacksToken;
+        return _site.ServeAsync(context, path, new Viewer(viewer, withheld));
+    }
 
     /// <summary>A web site can point its own name at loopback (DNS rebinding), and its scripts could then read the answers.</summary>
     private static bool MayBeRebound(HttpRequest request) =>

@@ -18,10 +18,28 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
 {
     public const string NodesOnly = "only nodes send that";
 
-    /// <summary>Null if no grants are configured, and every client may do everything.</summary>
-    public static AccessPolicy? For(PeerCertificate client, NodeOptions options) => options.Access.Grants.IsDefaultOrEmpty
-        ? null
-        : new AccessPolicy(client, [.. options.Access.Grants.Where(grant => grant.Client == "*" || client.Proves(grant.Client))], options.Config.Group);
+    /// <summary>
+    /// Null if the client may do everything. Without grants that holds on a port without TLS, which is on loopback,
+    /// and for a node's own certificate. Any other certificate proves only a name, since its authority may serve others too.
+    /// </summary>
+    public static AccessPolicy? For(PeerCertificate client, NodeOptions options)
+    {
+        if (options.Access.Grants.IsDefaultOrEmpty)
+        {
+            bool isTrusted = !options.Transport.Tls.Enabled || IsOfNode(client, options);
+            return isTrusted ? null : new AccessPolicy(client, [], options.Config.Group);
+        }
+
+        AccessGrant[] grants = [.. options.Access.Grants.Where(grant => grant.Client == "*" || client.Proves(grant.Client))];
+        return new AccessPolicy(client, grants, options.Config.Group);
+    }
+
+    /// <summary>Whether the certificate has the name of a node with any id, since a node that joins is not listed yet.</summary>
+    public static bool IsOfNode(PeerCertificate client, NodeOptions options)
+    {
+        string cluster = GroupPlan.ClusterOf(options.Cluster).ToString();
+        return client.Names.Any(NodeNames.Matcher(options.Transport.Tls.NodeNamePattern, cluster).IsMatch);
+    }
 
     public bool HasGrants => grants.Length > 0;
 

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Hosting.Configuration.Binding;
 
 namespace ActorPhysics.Hosting.Configuration;
@@ -5,7 +6,7 @@ namespace ActorPhysics.Hosting.Configuration;
 /// <summary>Continuous backup; the same on every node. See docs/operations/continuous-backup.md.</summary>
 public sealed record ArchiveSettings
 {
-    /// <summary>A folder that all nodes reach, or an address in S3 or Azure Blob Storage; null for no continuous backup.</summary>
+    /// <summary>A folder that all nodes reach, or an address in S3 or Azure Blob Storage; null or <c>none</c> for no continuous backup.</summary>
     public string? Address { get; init; }
 
     /// <summary>The time between two restore points of a cluster that changes.</summary>
@@ -34,5 +35,9 @@ public sealed record ArchiveSettings
     /// <summary>How long health shows a gap from a trimmed log after it has ended. Such gaps come again, and each may be too short to see.</summary>
     internal TimeSpan TrimmedLogShownFor { get; init; } = TimeSpan.FromMinutes(15);
 
-    internal bool IsOn => !string.IsNullOrWhiteSpace(Address);
+    internal bool IsOn => NamesArchive(Address);
+
+    /// <summary>The word <c>none</c> says that the cluster is meant to run without continuous backup.</summary>
+    internal static bool NamesArchive([NotNullWhen(true)] string? address) =>
+        !string.IsNullOrWhiteSpace(address) && !address.Equals("none", StringComparison.OrdinalIgnoreCase);
 }

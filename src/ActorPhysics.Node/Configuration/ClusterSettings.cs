@@ -44,7 +44,7 @@ public sealed record ClusterSettings
     public bool RestoreErased { get; init; }
 
     /// <summary>Whether a configured group is founded only when all its founders run on empty storage. Otherwise a quorum of them suffices.</summary>
-    public bool NeedsAllFounders { get; init; }
+    public bool NeedsAllFounders { get; init; } = true;
 
     /// <summary>The ids, separated by commas, of foundings that serve although a node holds an older one. A stopped node logs them.</summary>
     public string? KeepFounding { get; init; }

@@ -53,9 +53,6 @@ internal sealed class NodeSource(IMonitoredNode local) : ClusterSource
 /// <summary>Asks as a client, with that client's roles.</summary>
 internal sealed class ClientSource(ActorPhysicsClient client) : ClusterSource
 {
-    /// <summary>Whether the client has rights that an anonymous one lacks.</summary>
-    public bool IsPrivileged => client.Options.Tls is not null || client.IsOwnedByNode;
-
     public override async Task<IEnumerable<ClusterNodeStatus>> SeedsAsync() =>
         (await client.SurveyAsync(Timeout, CancellationToken.None).ConfigureAwait(false))
             .Select(report => new ClusterNodeStatus(report.Status?.Node ?? default, report.Address.ToString(), report.Address.ToString()))

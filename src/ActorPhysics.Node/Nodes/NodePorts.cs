@@ -97,6 +97,9 @@ internal sealed record NodePorts(
     /// <summary>Why the host cannot serve, whatever its replicas say; the result is null while it can.</summary>
     public Func<string?>? HostProblem { get; init; }
 
+    /// <summary>Whether the health minds that the settings say nothing about continuous backup.</summary>
+    public bool NeedsArchive { get; init; }
+
     /// <inheritdoc cref="FailureLog.Listener"/>
     public Action<ReportedFailure>? OnFailure { get; init; }
 

@@ -103,6 +103,14 @@ internal sealed class StatusReporter(NodeCore node)
             || (node.Replicas.Find(group)?.Actor is { IsStopped: false } replica && replica.LeaderNode != default);
     }
 
+    private IEnumerable<NodeProblem> MissingArchive()
+    {
+        const string Problem = "there is no continuous backup. Set Physics__Archive (archive.address) to its address, or to 'none'";
+        return node.Ports.NeedsArchive && node.Options is { Archive.Address: null, Node.TakesReplicas: true }
+            ? [new NodeProblem(Problem, BlocksReadiness: false) { IsOfArchive = true }]
+            : [];
+    }
+
     private IEnumerable<NodeProblem> Problems()
     {
         return SpacesBeingCreated()
@@ -111,6 +119,7 @@ internal sealed class StatusReporter(NodeCore node)
             .Concat(node.FoundingWatch.Problems)
             .Concat(node.ClockWatch.Problems)
             .Concat(node.Archive?.Problems ?? [])
+            .Concat(MissingArchive())
             .Concat(node.Scrubber.Problems)
             .Concat(node.DeclaredSpaces.Problems)
             .Concat(node.ExpectedShards.Problems)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Access;
@@ -81,16 +80,19 @@ internal sealed class TcpEndpoint
             sink.Admit(client);
         }
 
-        public Goodbye? FindObjection(Connection connection) =>
-            AccessPolicy.For(connection.Certificate, options) is { HasGrants: false } && !connection.Certificate.Names.Any(LooksLikeNode)
-                ? new Goodbye(GoodbyeReason.NotAuthorized, $"The client ({connection.Certificate}) has no role in access.grants.")
-                : null;
-
         // A node that joins connects as a client, without a role. Its report is checked against its exact name.
-        private bool LooksLikeNode(string name)
+        public Goodbye? FindObjection(Connection connection)
         {
-            string[] around = peers.ExpectedNameOf(new NodeId(ulong.MaxValue)).Split(ulong.MaxValue.ToString(CultureInfo.InvariantCulture));
-            return name.StartsWith(around[0], StringComparison.OrdinalIgnoreCase) && name.EndsWith(around[^1], StringComparison.OrdinalIgnoreCase);
+            PeerCertificate client = connection.Certificate;
+            if (AccessPolicy.For(client, options) is not { HasGrants: false } || AccessPolicy.IsOfNode(client, options))
+            {
+                return null;
+            }
+
+            return new Goodbye(
+                GoodbyeReason.NotAuthorized,
+                $"The client ({client}) has no role in access.grants. To make it an admin, give the nodes "
+                + $"Physics__Tls__Admins__0={(client.Names is [var name, ..] ? name : "*")}.");
         }
     }
 }

@@ -21,7 +21,13 @@ internal static class SimulatedSettings
         LineOptions line = plan.Options;
         return Defaults with
         {
-            Cluster = Defaults.Cluster with { Nodes = [.. listed.Select(node => new ClusterNodeSettings { Id = node, Name = $"n{node.Value}", Address = AddressOf(node) })] },
+            Cluster = Defaults.Cluster with
+            {
+                Nodes = [.. listed.Select(node => new ClusterNodeSettings { Id = node, Name = $"n{node.Value}", Address = AddressOf(node) })],
+
+                // Faults begin before the first election, and may take a founder away for good.
+                NeedsAllFounders = false,
+            },
             Node = Defaults.Node with { Id = self, JudgesFitness = false },
             Groups = [],
             Protocol = Defaults.Protocol with

@@ -32,17 +32,18 @@ public sealed class FormationSpecs
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Node_1_forms_a_cluster_alone_only_at_its_first_start(bool mayFormAlone)
+    public async Task Node_1_forms_a_cluster_alone_only_on_request_and_at_its_first_start(bool mayFormAlone)
     {
+        const string FormsAlone = "actorphysics.node.forms-alone = on";
         await using var nodes = new HostedNodes();
         if (mayFormAlone)
         {
-            IHost first = await StartAsync(nodes, 1);
+            IHost first = await StartAsync(nodes, 1, FormsAlone);
             await UntilOneClusterAsync(SystemOf(first));
             await first.StopAsync();
         }
 
-        ActorSystem one = SystemOf(await StartAsync(nodes, 1, mayFormAlone ? "" : "actorphysics.node.forms-alone = off"));
+        ActorSystem one = SystemOf(await StartAsync(nodes, 1, mayFormAlone ? FormsAlone : ""));
         await one.GetActorPhysics().Started;
 
         // Node 2 never answers. Node 1 asks it for several times the wait of a first seed node.

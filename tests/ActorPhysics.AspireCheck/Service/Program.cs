@@ -9,7 +9,7 @@ builder.Services.AddHealthChecks();
 string? nodes = builder.Configuration.GetConnectionString("bank");
 if (nodes is null)
 {
-    builder.AddActorPhysics("bank", physics => physics.AddEntity<Account>("account").NeedsRemoteTls = true);
+    builder.AddActorPhysics("bank", physics => physics.AddEntity<Account>("account"));
 }
 else
 {

@@ -79,6 +79,7 @@ launch_template() { # name, number of the node, further variables
   mapfile -t profile < <(jq -r ".profiles.node$2.environmentVariables | to_entries[] | .key + \"=\" + .value" "$project/Properties/launchSettings.json")
   profile=("${profile[@]/%=Development/=Production}")
   profile=("${profile[@]/DataDirectory=/DataDirectory=$(realpath "$data")/n$2/}")
+  ! grep -q NeedsAuthorization "$project/Program.cs" || profile+=(Physics__NeedsAuthorization=false Physics__Archive=none)
   launch n$2 "${profile[@]}" "${@:3}" bash -aec '. "$0"; exec "$@"' "$settings" "$project/deploy/app/Service" --urls http://127.0.0.1:510$2
 }
 start_template() {

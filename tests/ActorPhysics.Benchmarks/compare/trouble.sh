@@ -48,6 +48,7 @@ certify() { # name, its alternative names
 launch_node() { # cluster, number
   local apps=("$SERVICE" "$BASELINE") i peers=()
   for i in 1 2 3; do peers+=("Physics__Nodes__$((i - 1))=127.0.0.1:40$1$i"); done
+  ! grep -qa NeedsAuthorization "${apps[$1]}/Service.dll" || peers+=(Physics__NeedsAuthorization=false Physics__Archive=none)
   install -D -t "$data/n$1$2" "${apps[$1]}/appsettings.json"
   launch "n$1$2" "${peers[@]}" Physics__ClusterId=bank Physics__NodeId="$2" Physics__ClientAddress="127.0.0.1:72$1$2" Physics__DataDirectory="$data/n$1$2/node" \
     Physics__Tls__Certificate="$data/node-$2.crt" Physics__Tls__Key="$data/node-$2.key" Physics__Tls__Ca="$data/ca.crt" \

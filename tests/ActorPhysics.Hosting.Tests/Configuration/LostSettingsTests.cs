@@ -40,6 +40,24 @@ public sealed class LostSettingsTests
         Assert.Throws<ConfigurationException>(() => NodeOptions.FromConfiguration(root.GetSection("actorphysics")));
     }
 
+    [Theory]
+    [InlineData("actorphysic:cluster:id", "shop", true)]
+    [InlineData("actorphysics_cluster:id", "shop", true)]
+    [InlineData("Logging:actorphysics:cluster:id", "shop", true)]
+    [InlineData("actorphysics:node:data-dir", "/data/${NODE}", true)]
+    [InlineData("actorphysics:archive:address", "~/backups", true)]
+    [InlineData("ACTORPHYSICS_NODES", "127.0.0.1:7101", false)]
+    [InlineData("Logging:LogLevel:ActorPhysics", "Warning", false)]
+    public void A_hosts_configuration_is_refused_if_a_setting_would_not_arrive(string key, string value, bool isRefused)
+    {
+        IConfiguration root = new ConfigurationBuilder().AddInMemoryCollection([new(key, value)]).Build();
+
+        Assert.Equal(isRefused ? typeof(ConfigurationException) : null, Record.Exception(() => NodeOptions.FromConfiguration(root))?.GetType());
+    }
+
+    [Fact]
+    public void By_default_a_group_is_founded_only_by_all_its_founders() => Assert.True(NodeOptions.Default().Cluster.NeedsAllFounders);
+
     [Fact]
     public void Includes_are_found_as_specified_and_a_missing_one_gets_a_warning()
     {

@@ -105,6 +105,7 @@ public sealed class NodeExitTests
             "exec", "--runtimeconfig", Path.Combine(AppContext.BaseDirectory, "actorphysics.runtimeconfig.json"),
             "--depsfile", Path.Combine(AppContext.BaseDirectory, TemplateService.Dependencies), Program.Value,
             $"--contentRoot={folder.FullName}", "--urls=http://127.0.0.1:0", $"--Physics:DataDirectory={folder.FullName}/node",
+            "--Physics:NeedsAuthorization=false", "--Physics:Archive=none",
             $"--Physics:Nodes:0=127.0.0.1:{LoopbackPorts.Find(1)[0]}", $"--Runner={runner}", $"--End={end}", $"--ExitClr={exitClr}",
         ];
         try

@@ -35,8 +35,8 @@ public sealed class ApplicationDataTests : IDisposable
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", policy => policy.RequireAssertion(_ => true));
         await using WebApplication app = builder.Build();
         app.Urls.Add("http://127.0.0.1:0");
-        app.MapActorPhysicsDashboard("/node").ShowEntitiesTo("all");
-        app.MapActorPhysicsDashboard(await cluster.ConnectAsync(), "/client").ShowEntitiesTo("all");
+        app.MapActorPhysicsDashboard("/node").AllowAnonymous().ShowEntitiesTo("all");
+        app.MapActorPhysicsDashboard(await cluster.ConnectAsync(), "/client").AllowAnonymous().ShowEntitiesTo("all");
         await app.StartAsync(CancellationToken.None);
 
         foreach (string site in (string[])[$"{app.Urls.Single()}/node", $"{app.Urls.Single()}/client"])

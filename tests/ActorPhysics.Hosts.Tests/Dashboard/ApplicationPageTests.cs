@@ -32,7 +32,7 @@ public sealed class ApplicationPageTests(Browser browser) : IClassFixture<Browse
 
         await service.Entities.Get<Parcel>("ben").AskAsync(new Weigh(5));
 
-        IPage page = await browser.OpenAsync($"{service.MonitoringUrl}/", width: 360);
+        IPage page = await browser.OpenAsync($"{service.MonitoringUrl}/?token={ParcelService.Token}", width: 360);
         await ShowsApplicationAsync(page, service);
         await ShowsEntityAsync(page);
         await WithholdsEntitiesAsync(service);
@@ -113,7 +113,7 @@ public sealed class ApplicationPageTests(Browser browser) : IClassFixture<Browse
             ($"{service.Url}/open", ParcelService.Support),
             ($"{service.Url}/staff", null),
             ($"{service.Url}/typo", ParcelService.Support),
-            (service.MonitoringUrl, "X-Forwarded-For"),
+            (service.MonitoringUrl, null),
         ];
         foreach ((string site, string? header) in outsiders)
         {

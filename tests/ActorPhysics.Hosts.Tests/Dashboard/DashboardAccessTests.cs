@@ -113,6 +113,26 @@ public sealed class DashboardAccessTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Without_TLS_a_mapped_page_needs_a_rule_and_the_nodes_own_needs_the_token()
+    {
+        await using var service = new ParcelService();
+        service.App.MapActorPhysicsDashboard();
+        await service.App.StartAsync(CancellationToken.None);
+        await service.Entities.Get<Parcel>("anna").AskAsync(new Label("secret"));
+
+        await GetAsync($"{service.Url}/actorphysics/cluster.json", HttpStatusCode.Forbidden, "RequireAuthorization", host: "localhost");
+        foreach (string path in (string[])["cluster.json?", "group.json?group=1000&", "search.json?type=parcel&", "entity.json?type=parcel&id=anna&"])
+        {
+            string url = $"{service.MonitoringUrl}/{path}";
+            await GetAsync(url, HttpStatusCode.Forbidden, "token", host: "localhost");
+            await GetAsync($"{url}token=another", HttpStatusCode.Forbidden, "token", host: "localhost");
+            await GetAsync($"{url}token={ParcelService.Token}", HttpStatusCode.OK, host: "localhost");
+        }
+
+        Assert.DoesNotContain("anna", await GetAsync($"{service.MonitoringUrl}/application.json", HttpStatusCode.OK, "Label", host: "localhost"));
+    }
+
     private static async Task<MonitoringEndpoint> StartAsync(int port, string settings) =>
         (await MonitoringEndpoint.StartAsync(NodeOptions.FromText($"actorphysics {{ {settings}, http.address = \"127.0.0.1:{port}\" }}"), NullLoggerFactory.Instance))!;
 

@@ -21,7 +21,7 @@ public sealed class DashboardDataTests
         builder.Logging.ClearProviders();
         await using WebApplication app = builder.Build();
         app.Urls.Add("http://127.0.0.1:0");
-        app.MapActorPhysicsDashboard(client);
+        app.MapActorPhysicsDashboard(client).AllowAnonymous();
         await app.StartAsync(CancellationToken.None);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         var kv = new KvClient(client, new GroupId(1));

@@ -18,15 +18,16 @@ public sealed class DashboardPageTests(Browser browser) : IClassFixture<Browser>
     {
         await using var nodes = new NodeProcesses();
         int[] ports = LoopbackPorts.Find(3);
-        await Task.WhenAll(ports.Select((port, i) => File.AppendAllTextAsync(nodes.ConfigOf(i + 1), $"\nactorphysics.http.address = \"127.0.0.1:{port}\"")));
+        await Task.WhenAll(ports.Select((port, i) => File.AppendAllTextAsync(
+            nodes.ConfigOf(i + 1), $"\nactorphysics.http {{ address = \"127.0.0.1:{port}\", dashboard-token = {ParcelService.Token} }}")));
         await nodes.StartAllAsync();
-        IPage page = await browser.OpenAsync($"http://127.0.0.1:{ports[0]}/", width: 1280);
+        IPage page = await browser.OpenAsync($"http://127.0.0.1:{ports[0]}/?token={ParcelService.Token}", width: 1280);
         await page.ClickAsync("#groups a");
         int leader = (await page.Locator("#entry dd", new() { HasText = "by n" }).InnerTextAsync()).Split("by n")[1][0] - '0';
         (int serving, int third) = leader == 1 ? (2, 3) : (1, 5 - leader);
         if (serving != 1)
         {
-            page = await browser.OpenAsync($"http://127.0.0.1:{ports[1]}/", width: 1280);
+            page = await browser.OpenAsync($"http://127.0.0.1:{ports[1]}/?token={ParcelService.Token}", width: 1280);
             await page.ClickAsync("#groups a");
         }
 
@@ -49,7 +50,7 @@ public sealed class DashboardPageTests(Browser browser) : IClassFixture<Browser>
     public async Task A_thousand_groups_fit_a_phone_under_a_prefix_and_markup_stays_text()
     {
         await using var shop = new ShopApplication(Host.Standalone, groups: 1000);
-        shop.App.MapGroup("/admin").MapActorPhysicsDashboard("/cluster");
+        shop.App.MapGroup("/admin").MapActorPhysicsDashboard("/cluster").AllowAnonymous();
         await shop.App.StartAsync(CancellationToken.None);
         await shop.EmitAsync(Markup);
         IPage page = await browser.OpenAsync($"{shop.Url}/admin/cluster", width: 360);

@@ -15,6 +15,8 @@ internal sealed class ParcelService : IAsyncDisposable
     /// <summary>A request with a header of this name meets the policy of this name.</summary>
     public const string Support = "Support";
 
+    public const string Token = "the-token-of-the-tests";
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-parcels-");
     private readonly int _port = LoopbackPorts.Find(1)[0];
     private volatile bool _isConsumerMended;
@@ -32,6 +34,7 @@ internal sealed class ParcelService : IAsyncDisposable
             physics.ConnectionString = $"Data Source={Path.Combine(_folder.FullName, "node.db")}";
             physics.Archive = Path.Combine(_folder.FullName, "archive");
             physics.HttpAddress = $"127.0.0.1:{_port}";
+            physics.DashboardToken = Token;
             physics.AddEntity<Parcel>("parcel").ConfigureEffects((effects, _) => Parcel.AddCarriers(effects));
             configure?.Invoke(physics);
         });

@@ -19,7 +19,7 @@ public sealed class ProcessPageTests(Browser browser) : IClassFixture<Browser>
         await service.Entities.Get<Bill>("void").AskAsync(new VoidBill());
         await HostCluster.UntilAsync(async () => (await service.Entities.ReadFailuresAsync("bill")).Items.Count > 0);
 
-        IPage page = await browser.OpenAsync($"{service.MonitoringUrl}/", width: 360);
+        IPage page = await browser.OpenAsync($"{service.MonitoringUrl}/?token={ParcelService.Token}", width: 360);
         await page.ClickAsync("#tabs >> text=Entities");
         await Expect(page.Locator("#steps td")).ToHaveTextAsync(["Charge", "1", "Voided", "1"]);
         await Expect(page.Locator("#processes td a")).ToHaveTextAsync(["stuck"]);

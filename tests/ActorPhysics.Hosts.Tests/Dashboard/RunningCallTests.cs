@@ -73,7 +73,7 @@ public sealed class RunningCallTests
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", policy => policy.RequireAssertion(_ => true));
         WebApplication app = builder.Build();
         app.Urls.Add("http://127.0.0.1:0");
-        app.MapActorPhysicsDashboard("/dashboard").ShowEntitiesTo("all");
+        app.MapActorPhysicsDashboard("/dashboard").AllowAnonymous().ShowEntitiesTo("all");
         await app.StartAsync(CancellationToken.None);
         return app;
     }

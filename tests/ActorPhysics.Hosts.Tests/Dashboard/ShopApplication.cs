@@ -31,7 +31,7 @@ internal sealed class ShopApplication : IAsyncDisposable
                 node.data-dir = {{JsonSerializer.Serialize(Path.Combine(_folder.FullName, "data"))}}, journal { segment-bytes = 8 MiB, disk-reserve-bytes = 1 MiB }
                 """;
         string hocon = $"actorphysics {{\ngroups = [ {{ id = 1, name = mail, machine = mail, members = [1] }}{others} ]\n{own}\n{settings}\n}}";
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--environment=Staging"]);
         builder.Logging.ClearProviders();
         builder.Services.AddAuthorization().AddAuthentication().AddBearerToken();
         builder.Services.AddDataProtection().PersistKeysToFileSystem(_folder.CreateSubdirectory("keys"));

@@ -31,6 +31,7 @@ internal sealed partial class TemplateService : IAsyncDisposable
 
     public TemplateService()
     {
+        File.WriteAllText($"{Folder}/backup.keys", $"bank-1 {Convert.ToBase64String(new byte[32])}\n");
         foreach (Match certificate in Certificates().Matches(File.ReadAllText(PathOf("certificates.yaml")).Replace("node-3.bank", "node-3.bank, node-4.bank", StringComparison.Ordinal)))
         {
             TlsOptions files = _certificates.Issue(certificate.Groups["name"].Value, certificate.Groups["names"].Value.Split(", "));
@@ -54,7 +55,8 @@ internal sealed partial class TemplateService : IAsyncDisposable
     /// <summary>A file of the folder <c>deploy</c>, as it applies on this machine.</summary>
     public string Localize(string file, int node = 1) => Addresses()
         .Replace(File.ReadAllText(PathOf(file)), found => AddressOf(found.Groups["pod"].Success ? found.Groups["pod"].Value[0] - '0' : node, int.Parse(found.Groups["port"].Value, provider: null)))
-        .Replace("/tls/", $"{Folder}/tls/", StringComparison.Ordinal);
+        .Replace("/tls/", $"{Folder}/tls/", StringComparison.Ordinal)
+        .Replace("/keys/", $"{Folder}/", StringComparison.Ordinal);
 
     public CliProcess StartOnEmptyDisk(int node, params string[] arguments)
     {
@@ -62,6 +64,7 @@ internal sealed partial class TemplateService : IAsyncDisposable
         _commandLines[node] =
         [
             .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__DataDirectory={disk}/node", "Logging__LogLevel__Default=Warning",
+            "Physics__NeedsAuthorization=false", "Physics__Archive=none",
             Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json",
             "--depsfile", Path.Combine(AppContext.BaseDirectory, Dependencies),
             Program.Value, "--contentRoot", PathOf(""), "--urls", $"http://{AddressOf(node, WebPort)}", .. arguments,

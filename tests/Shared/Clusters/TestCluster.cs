@@ -72,7 +72,7 @@ internal sealed class TestCluster : IAsyncDisposable
             string.Create(CultureInfo.InvariantCulture, $"{{ id = {index + 1}, name = n{index + 1}, address = \"127.0.0.1:{port}\" }}"));
         return $$"""
             actorphysics {
-              cluster { id = {{cluster}}, nodes = [ {{string.Join(", ", nodes)}} ] }
+              cluster { id = {{cluster}}, needs-all-founders = off, nodes = [ {{string.Join(", ", nodes)}} ] }
               node { id = {{number}}, loops = {{TestLoops.Count}}, data-dir = {{JsonSerializer.Serialize(FolderOf(number))}} }
               journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
               {{SteadyLeader.Settings}}

@@ -48,7 +48,7 @@ internal class NodeProcesses : IAsyncDisposable
         Write("common.conf", $$"""
             {{(_certificates is null ? "" : ProductionSettings(_certificates, count))}}
             actorphysics {
-              cluster { id = processes, nodes = [ {{string.Join(", ", nodes)}} ] }
+              cluster { id = processes, needs-all-founders = off, nodes = [ {{string.Join(", ", nodes)}} ] }
               {{(onAkka ? "wal" : "journal")}} { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }
               snapshots.every-log-bytes = 2 MiB
               {{settings}}

@@ -43,7 +43,7 @@ internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, s
 
         _ = ArchiveTime.Parse(time);
         using IArchiveStore old = ArchiveStores.Open(source);
-        using IArchiveStore? own = string.IsNullOrWhiteSpace(target) ? null : ArchiveStores.Open(target);
+        using IArchiveStore? own = ArchiveSettings.NamesArchive(target) ? ArchiveStores.Open(target) : null;
         return own is not null && !Overlap(old.Location, own.Location) ? new RestoreRequest(source, time, isHeld, target!, keyFile)
             : throw new ArgumentException(
                 "A restored cluster needs an empty archive of its own, in which its nodes agree on the restore: "

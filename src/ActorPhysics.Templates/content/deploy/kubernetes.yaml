@@ -1,4 +1,7 @@
 # Three nodes, for Kubernetes 1.31 or later. Set the image in both places, and apply certificates.yaml first.
+# The pods wait for the key that encrypts all backups. Keep a copy outside Kubernetes, since no restore works without it:
+#   (umask 077; echo "bank-1 $(openssl rand -base64 32)" >> ~/bank.keys)
+#   kubectl create secret generic bank-backup-keys --from-file=backup.keys=$HOME/bank.keys
 # After a change, run rollout.sh: applying this file replaces no running pod.
 apiVersion: v1
 kind: ConfigMap
@@ -9,6 +12,7 @@ data:
   ACTORPHYSICS_CA: /tls/admin/ca.crt
   ACTORPHYSICS_CERTIFICATE: /tls/admin/tls.crt
   ACTORPHYSICS_KEY: /tls/admin/tls.key
+  ACTORPHYSICS_BACKUP_KEY_FILE: /keys/backup.keys
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -69,7 +73,7 @@ spec:
             - { name: Physics__Nodes__0, value: "bank-1.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
             - { name: Physics__Nodes__1, value: "bank-2.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
             - { name: Physics__Nodes__2, value: "bank-3.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
-            # For continuous backup, reference ActorPhysics.S3 or ActorPhysics.AzureBlobs, and set Physics__Archive here, as to s3://BUCKET/bank.
+            # The health is degraded until Physics__Archive is set: to none, or with ActorPhysics.S3 to s3://BUCKET/bank.
             - { name: Physics__ClientAddress, value: "0.0.0.0:7101" }
             - { name: Physics__HttpAddress, value: "0.0.0.0:9100" }
             - { name: Physics__Tls__Certificate, value: /tls/node/tls.crt }
@@ -106,9 +110,11 @@ spec:
             - { name: data, mountPath: /data }
             - { name: node-tls, mountPath: /tls/node }
             - { name: admin-tls, mountPath: /tls/admin }
+            - { name: backup-keys, mountPath: /keys }
       volumes:
         - { name: node-tls, secret: { secretName: bank-node-tls } }
         - { name: admin-tls, secret: { secretName: bank-admin-tls } }
+        - { name: backup-keys, secret: { secretName: bank-backup-keys } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
@@ -183,9 +189,11 @@ spec:
               volumeMounts:
                 - { name: backups, mountPath: /backups }
                 - { name: admin-tls, mountPath: /tls/admin }
+                - { name: backup-keys, mountPath: /keys }
           volumes:
             - { name: backups, persistentVolumeClaim: { claimName: bank-backups } }
             - { name: admin-tls, secret: { secretName: bank-admin-tls } }
+            - { name: backup-keys, secret: { secretName: bank-backup-keys } }
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -12,7 +12,7 @@ builder.AddActorPhysics("bank", physics =>
 #elif (sql)
     physics.Journal = PhysicsJournalKind.Sql;
 #endif
-    physics.NeedsRemoteTls = true; // whoever reaches Akka.Remote without TLS can read and change all data
+    physics.NeedsAuthorization = true; // outside Development, each route must say who may call it
 
     // Register each entity here, as in physics.AddEntity<Order>("order").
 });

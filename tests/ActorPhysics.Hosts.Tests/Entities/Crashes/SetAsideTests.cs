@@ -68,7 +68,7 @@ public sealed class SetAsideTests
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", policy => policy.RequireAssertion(_ => true));
         await using WebApplication app = builder.Build();
         app.Urls.Add("http://127.0.0.1:0");
-        app.MapActorPhysicsDashboard("/node").ShowEntitiesTo("all");
+        app.MapActorPhysicsDashboard("/node").AllowAnonymous().ShowEntitiesTo("all");
         await app.StartAsync(CancellationToken.None);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         await Eventually.HoldsAsync(async () =>
