@@ -47,7 +47,7 @@ public sealed class ReleasedEntityTests : IDisposable
 
         BackupFile.Restore(Path.Combine(_folder, EntityContents.Backup), data);
 
-        await CheckAsync(new FeatureSet(store, HasEntities: true), data, earlierStarts: 0);
+        await CheckAsync(new FeatureSet(store, HasEntities: true), data, earlierStarts: 0, isRestored: true);
     }
 
     public void Dispose()
@@ -56,11 +56,15 @@ public sealed class ReleasedEntityTests : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private async Task CheckAsync(FeatureSet set, string data, int earlierStarts)
+    private async Task CheckAsync(FeatureSet set, string data, int earlierStarts, bool isRestored = false)
     {
         await using var cluster = new FeatureCluster(set, data) { Clock = set.IsAkka ? TimeProvider.System : new NextYear() };
         await cluster.StartAsync();
         EntityClient entities = cluster.Entities;
+        if (isRestored)
+        {
+            await RestoredCalls.ReleaseAsync(cluster.Client);
+        }
 
         // Only one entity of each kind is stored again, so the indexes then hold rows of both builds.
         await CheckIndexesAsync(entities);

@@ -103,6 +103,7 @@ public sealed class ReleasedKilledTests : IDisposable
         await using WorkNode node = KilledSet.NodeIn(host, restored, _provider, (TemplateService.ArchiveIn(_folder), "latest"));
 
         await node.StartAsync($"archive.address = {Quoted.Hocon(TemplateService.ArchiveIn(restored))}");
+        await RestoredCalls.ReleaseAsync(node.Client);
 
         await FinishBankAsync(node, quickFee: "writer: quick-fee");
     }

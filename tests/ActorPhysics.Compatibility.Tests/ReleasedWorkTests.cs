@@ -220,6 +220,7 @@ public sealed class ReleasedWorkTests : IDisposable
             Restore = (TemplateService.ArchiveIn(_folder), time),
         };
         await node.StartAsync(_key.ArchivingIn(folder));
+        await RestoredCalls.ReleaseAsync(node.Client);
         await check(node);
     }
 
