@@ -1,6 +1,9 @@
 using System.Text.Json;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Outbox;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Testing;
 
@@ -57,14 +60,7 @@ internal sealed class Cluster : IDisposable
     /// <summary>Does what <c>actorphysics backup</c> does.</summary>
     public async Task BackUpAsync(CancellationToken cancellation)
     {
-        var patience = TimeSpan.FromMinutes(1);
-        var options = new ClientOptions
-        {
-            Nodes = [.. _clientAddresses.Select(NodeAddress.Parse)],
-            ConnectTimeout = patience,
-            RequestTimeout = patience,
-        };
-        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options, cancellation);
+        await using ActorPhysicsClient client = await ConnectAsync(cancellation);
         await BackupFile.SaveAsync(BackupPath, file => new BackupClient(client).WriteAsync(file, progress: null, cancellation));
     }
 
@@ -76,6 +72,17 @@ internal sealed class Cluster : IDisposable
         Array.ForEach(Nodes, node => CopyFolder(unpacked, RestoreFolderOf(node)));
         _isRestored = true;
         return StartAllAsync(build);
+    }
+
+    /// <summary>Does what <c>actorphysics outbox resume --all</c> does.</summary>
+    public async Task ReleaseCallsAsync(CancellationToken cancellation)
+    {
+        await using ActorPhysicsClient client = await ConnectAsync(cancellation);
+        var entities = await new ControlClient(client).DescribeAsync("entities", cancellation);
+        foreach (GroupId group in entities!.Map.Shards.Select(shard => shard.Group))
+        {
+            await new OutboxClient(client, group).ResumeAsync(queue: null, cancellation);
+        }
     }
 
     public Task PostAsync(string path, object? body = null) => SendAsync(HttpMethod.Post, path, body);
@@ -99,6 +106,18 @@ internal sealed class Cluster : IDisposable
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy);
         }
+    }
+
+    private Task<ActorPhysicsClient> ConnectAsync(CancellationToken cancellation)
+    {
+        var patience = TimeSpan.FromMinutes(1);
+        var options = new ClientOptions
+        {
+            Nodes = [.. _clientAddresses.Select(NodeAddress.Parse)],
+            ConnectTimeout = patience,
+            RequestTimeout = patience,
+        };
+        return ActorPhysicsClient.ConnectAsync(options, cancellation);
     }
 
     private string RestoreFolderOf(int node) => Path.Combine(_folder, $"unpacked-{node}");

@@ -47,6 +47,9 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
         cluster.KillAll();
         int repeatsBeforeRestore = provider.Repeats.Count;
         await cluster.RestoreAsync(Cluster.NextBuild);
+
+        Console.WriteLine("Releasing the calls that the restore holds. The provider still knows their keys.");
+        await cluster.ReleaseCallsAsync(cancellation);
         return await _audit.CheckEndAsync(repeatsBeforeRestore);
     }
 
