@@ -58,10 +58,13 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         var reply = new CallReply { Json = isSame ? Names.RepairUnchanged : Names.RepairChanged };
         if (after.IsEmpty)
         {
-            return (new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases }, new StoredState(after));
+            var deletion = new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases, Events = { MarksOfEdit(version) } };
+            return (deletion, new StoredState(after));
         }
 
-        Outcome outcome = Repair.PutBack is null ? new Outcome { Reply = reply, State = after } : PutBackOf(reply, after);
+        Outcome outcome = Repair.PutBack is null
+            ? new Outcome { Reply = reply, State = after, Events = { MarksOfEdit(version) } }
+            : PutBackOf(reply, after);
         if (types.Find(call.Key.Span) is { IsProcess: true } type)
         {
             Outcome needs = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now, marks.Restores.WasPutBack);
@@ -127,6 +130,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     }
 
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
+
+    /// <summary>Tells the readers of events that a state has changed past its handlers. A new entity has no rows there to correct.</summary>
+    private Message[] MarksOfEdit(ulong version) => version == 0 || Repair.Erases || machineVersion < EntityRequests.EventsVersion
+        ? []
+        : [new Message { Name = EntityRequests.PutBackEvent, Json = ByteString.CopyFromUtf8("{}") }];
 
     private Outcome Resend(ulong version)
     {

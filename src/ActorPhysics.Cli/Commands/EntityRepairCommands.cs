@@ -20,6 +20,11 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
 
     private readonly Option<bool> _withErased = new("--with-erased") { Description = "Bring an entity back even if it has been erased." };
 
+    private readonly Option<bool> _ignoreReaders = new(ReaderCheck.Flag)
+    {
+        Description = "Go on although consumers or SQL projections follow the type, and get none of its usual events.",
+    };
+
     private readonly Option<bool> _convert = new("--convert")
     {
         Description = "Run migration steps on a state, and store it even if a value comes out otherwise than given.",
@@ -30,7 +35,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         var state = new Argument<string>("state") { Description = "The whole state as JSON." };
         const string Description = "Set an entity's state. Without --if-version or --force, it must not exist yet. "
             + "Example: actorphysics entities put wallet anna '{\"cents\":500}'";
-        var command = new Command("put", Description) { _type, _id, state, _version, _force, _convert, _withErased, _dryRun };
+        var command = new Command("put", Description) { _type, _id, state, _version, _force, _convert, _withErased, _ignoreReaders, _dryRun };
         command.SetAction((parsed, cancellation) => RepairOneAsync(parsed, parsed.GetRequiredValue(state), cancellation));
         return command;
     }
@@ -38,7 +43,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
     public Command Delete()
     {
         const string Description = "Delete an entity with its timers, maps and lists. Example: actorphysics entities delete wallet anna --force";
-        var command = new Command("delete", Description) { _type, _id, _version, _force, _erase, _dryRun };
+        var command = new Command("delete", Description) { _type, _id, _version, _force, _erase, _ignoreReaders, _dryRun };
         command.SetAction((parsed, cancellation) => RepairOneAsync(parsed, state: null, cancellation));
         return command;
     }
@@ -51,12 +56,22 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         {
             Description = "Make no pause, because the entities in the file exchange nothing with each other.",
         };
-        var command = new Command("import", Description) { file, _force, _convert, _withErased, _dryRun, keepTimers };
+        var command = new Command("import", Description) { file, _force, _convert, _withErased, _ignoreReaders, _dryRun, keepTimers };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using Stream lines = Open(parsed.GetRequiredValue(file));
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
             EntityRepairer repairer = RepairerOf(parsed, client);
+            try
+            {
+                await CheckReadersAsync(parsed, repairer, () => ReaderCheck.TypesIn(lines), cancellation);
+            }
+            catch (RefusedException refusal)
+            {
+                await Console.Error.WriteLineAsync(TerminalText.Escape($"Nothing was imported. {refusal.Message}"));
+                return ExitCodes.Failed;
+            }
+
             var repeats = new ImportedRepeats(repairer, mayPauseTimers: !parsed.GetValue(keepTimers), ByteLines.CountObjects(lines));
             return await new EntityImport(repairer, repeats).RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
         });
@@ -89,7 +104,9 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
         try
         {
-            bool isChanged = await RepairerOf(parsed, client).RepairAsync(new EntityLine(key, version, json, Form: null), cancellation);
+            EntityRepairer repairer = RepairerOf(parsed, client);
+            await CheckReadersAsync(parsed, repairer, () => new HashSet<string> { ReaderCheck.TypeOf(key) }, cancellation);
+            bool isChanged = await repairer.RepairAsync(new EntityLine(key, version, json, Form: null), cancellation);
             if (!isChanged && state is null)
             {
                 bool hasErased = parsed.GetValue(_erase) && !parsed.GetValue(_dryRun);
@@ -106,6 +123,12 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
             return ExitCodes.Failed;
         }
     }
+
+    /// <summary>Every reader hears of an erasure.</summary>
+    private Task CheckReadersAsync(ParseResult parsed, EntityRepairer repairer, Func<ISet<string>?> findTypes, CancellationToken cancellation) =>
+        parsed.GetValue(_ignoreReaders) || parsed.GetValue(_erase)
+            ? Task.CompletedTask
+            : ReaderCheck.RequireNoneAsync(repairer, findTypes, cancellation);
 
     private EntityRepairer RepairerOf(ParseResult parsed, ActorPhysicsClient client) => new(
         client,

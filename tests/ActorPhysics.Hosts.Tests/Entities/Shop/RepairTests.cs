@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Events;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
@@ -131,6 +132,30 @@ public sealed class RepairTests
         IReadOnlyDictionary<string, ShelfState> shelves = (await entities.States<ShelfState>().ListAsync()).Items;
         Assert.Equal(4, shelves.Count);
         Assert.All(shelves.Values, shelf => Assert.True(shelf.Tags.Contains("NEW") && shelf.Boxes[0].Counts.ContainsKey("INK")));
+    }
+
+    [Fact]
+    public async Task A_repair_waits_for_a_flag_while_a_reader_follows_the_type_and_then_tells_it()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Cart>("cart"));
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        await entities.Get<Customer>("a").AskAsync(new Rename("Anna", "a@shop"));
+        await new ConsumerRoster(entities.Caller).AddAsync(new ConsumerId("customer", "names", IsProjection: true));
+        string file = Path.Combine(cluster.Folder, "customers.jsonl");
+        string line = (await cluster.SucceedsAsync("entities", "export", "customer")).Replace("Anna", "Anne", StringComparison.Ordinal);
+        await File.WriteAllTextAsync(file, line);
+
+        await RefusedAsync(cluster, "the projection 'names' of 'customer'", "import", file);
+        await RefusedAsync(cluster, "--ignore-readers", "put", "customer", "b", "{}");
+        await RefusedAsync(cluster, "--ignore-readers", "delete", "customer", "a", "--force");
+        await cluster.SucceedsAsync("entities", "import", file, "--ignore-readers");
+        await cluster.SucceedsAsync("entities", "delete", "customer", "a", "--force", "--ignore-readers");
+
+        Assert.Equal(2, await entities.Events<People.WasPutBack>("customer").HistoryAsync("a").CountAsync());
+        await cluster.SucceedsAsync("entities", "put", "cart", "a", "{}");
+        await File.WriteAllTextAsync(file, await cluster.SucceedsAsync("entities", "export", "cart"));
+        await cluster.SucceedsAsync("entities", "import", file);
     }
 
     [Fact]
