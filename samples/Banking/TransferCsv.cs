@@ -23,7 +23,8 @@ internal static partial class TransferCsv
     private static partial Regex Ambiguous { get; }
 
     /// <summary>Two cells that an unquoted comma may have made of one amount, such as 5,50 or 1,234.50.</summary>
-    [GeneratedRegex(@"^[+-]?([0-9.]+,[0-9]{1,2}|[0-9]{1,3},[0-9]{3}\.[0-9]+)$", RegexOptions.ExplicitCapture, RegexTimeoutMs)]
+    [GeneratedRegex(
+        @"^[+-]?([0-9.]+,[0-9]{1,2}|[0-9]{1,3},[0-9]{3}\.[0-9]+)$", RegexOptions.ExplicitCapture, RegexTimeoutMs)]
     private static partial Regex SplitAmount { get; }
 
     /// <exception cref="InvalidDataException">Names the first bad row and the cause.</exception>
@@ -44,9 +45,11 @@ internal static partial class TransferCsv
             : [.. rows.Where(row => row.Number > header.Number && !row.Cells.SequenceEqual(header.Cells))];
         bool pointIsDecimal = separator == "," && !data.Any(row => row.Cells.ElementAtOrDefault(places[AmountColumn])?.Contains(',', StringComparison.Ordinal) is true);
         int width = Math.Max(header?.Width ?? 0, Columns.Count);
-        if (separator == "," && data.FirstOrDefault(row => row.Width <= width && MayHaveSplitAmount(row, places)) is { } split)
+        if (separator == ","
+            && data.FirstOrDefault(row => row.Width <= width && MayHaveSplitAmount(row, places)) is { } split)
         {
-            throw split.Error("the amount and the next cell may be one number with a comma; write the amount with a point, such as 5.00");
+            throw split.Error(
+                "the amount and the next cell may be one number with a comma; write the amount with a point, such as 5.00");
         }
 
         return [.. data.Select(row => ToTransfer(row, places, width, pointIsDecimal))];

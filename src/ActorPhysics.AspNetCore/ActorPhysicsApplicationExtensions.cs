@@ -42,7 +42,8 @@ public static partial class ActorPhysicsApplicationExtensions
         ArgumentNullException.ThrowIfNull(app);
         await using (app.ConfigureAwait(false))
         {
-            if ((app.Services.FindActorPhysicsSettingsError() ?? OpenRoutes.FindRefusal(app) ?? WebPorts.FindTaken(app)) is { } error)
+            if ((app.Services.FindActorPhysicsSettingsError() ?? OpenRoutes.FindRefusal(app)
+                ?? WebPorts.FindTaken(app)) is { } error)
             {
                 await Console.Error.WriteLineAsync(error).ConfigureAwait(false);
                 Environment.ExitCode = ExitCodes.CannotStart;

@@ -24,7 +24,7 @@ internal sealed class OpenRoutes
         string?[] open =
         [
             .. ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()
-                .Where(route => !route.Metadata.Any(item => item is IAuthorizeData or AuthorizationPolicy or IAllowAnonymous))
+                .Where(route => !route.Metadata.Any(IsRule))
                 .Select(route => route.RoutePattern.RawText)
                 .Distinct(StringComparer.Ordinal),
         ];
@@ -37,4 +37,6 @@ internal sealed class OpenRoutes
             + "authorization, or call RequireAuthorization or AllowAnonymous on each route. If a gateway checks all "
             + "callers, set Physics__NeedsAuthorization=false.";
     }
+
+    private static bool IsRule(object metadata) => metadata is IAuthorizeData or AuthorizationPolicy or IAllowAnonymous;
 }

@@ -12,13 +12,16 @@ internal static class OptionBinder
     public const string Section = "Physics";
 
     private static readonly HashSet<string> MayBeEmpty =
-        new([Section, "Zone", "RestoreFrom", "RestoreTo", "RestoreHeld", "Nodes", "Admins", "Tls"], StringComparer.OrdinalIgnoreCase);
+        new([Section, "Zone", "RestoreFrom", "RestoreTo", "RestoreHeld", "Nodes", "Admins", "Tls"],
+            StringComparer.OrdinalIgnoreCase);
 
     // For any other option, null takes back what an earlier file has set.
     private static readonly HashSet<string> NeedValues =
         new(["DataDirectory", "WalDirectory", "ConnectionString", "Archive"], StringComparer.OrdinalIgnoreCase);
 
-    /// <exception cref="PhysicsConfigurationException">A key is no option, a value is missing, or a list is given as one value.</exception>
+    /// <exception cref="PhysicsConfigurationException">
+    /// A key is no option, a value is missing, or a list is given as one value.
+    /// </exception>
     public static void Override(ActorPhysicsOptions options, IConfigurationSection settings)
     {
         if (FindMissingValue(settings) is { } missing)
@@ -47,7 +50,9 @@ internal static class OptionBinder
         }
     }
 
-    /// <summary>An empty value comes from a variable that is not set, and the binder would take it for the default.</summary>
+    /// <summary>
+    /// An empty value comes from a variable that is not set, and the binder would take it for the default.
+    /// </summary>
     private static string? FindMissingValue(IConfigurationSection setting)
     {
         if (setting.GetChildren().ToArray() is [_, ..] children)
@@ -63,7 +68,8 @@ internal static class OptionBinder
             return null;
         }
 
-        string remedy = setting.Key.Equals("Archive", StringComparison.OrdinalIgnoreCase) ? "write 'none'" : "remove it";
+        string remedy =
+            setting.Key.Equals("Archive", StringComparison.OrdinalIgnoreCase) ? "write 'none'" : "remove it";
         return $"{setting.Path} is {(setting.Value is null ? "null" : "empty")}. Give it a value, or {remedy}.";
     }
 

@@ -46,7 +46,9 @@ public static class ActorPhysicsClusterExtensions
             check, services => new MajorityHealthCheck(projects, services.GetRequiredService<ResourceNotificationService>()), null, null));
         return builder.AddResource(cluster)
             .WithInitialState(new() { ResourceType = "ActorPhysics", State = KnownResourceStates.Starting, Properties = [] })
-            .WithUrl($"http://{ClusterLayout.AddressOf(layout.DashboardPortOf(1))}/?token={layout.DashboardToken}", DashboardTitle)
+            .WithUrl(
+                $"http://{ClusterLayout.AddressOf(layout.DashboardPortOf(1))}/?token={layout.DashboardToken}",
+                DashboardTitle)
             .WithHealthCheck(check)
             .OnInitializeResource(StartAsync)
             .WithNodes(node => node.WithParentRelationship(cluster));

@@ -17,7 +17,8 @@ internal static class LocalClusterFiles
     public static string NewClusterId() => $"local-{Guid.NewGuid():N}";
 
     /// <returns>The file of each node.</returns>
-    public static string[] Write(string folder, int nodes, int basePort, string? include, bool withSpaces, int? httpPort = null, string? token = null)
+    public static string[] Write(string folder, int nodes, int basePort, string? include, bool withSpaces,
+        int? httpPort = null, string? token = null)
     {
         string common = Path.Combine(folder, CommonName);
         if (!File.Exists(common))

@@ -58,7 +58,8 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         var reply = new CallReply { Json = isSame ? Names.RepairUnchanged : Names.RepairChanged };
         if (after.IsEmpty)
         {
-            var deletion = new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases, Events = { MarksOfEdit(version) } };
+            var deletion = new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases };
+            deletion.Events.Add(MarksOfEdit(version));
             return (deletion, new StoredState(after));
         }
 
@@ -131,10 +132,14 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
 
-    /// <summary>Tells the readers of events that a state has changed past its handlers. A new entity has no rows there to correct.</summary>
-    private Message[] MarksOfEdit(ulong version) => version == 0 || Repair.Erases || machineVersion < EntityRequests.EventsVersion
-        ? []
-        : [new Message { Name = EntityRequests.PutBackEvent, Json = ByteString.CopyFromUtf8("{}") }];
+    /// <summary>
+    /// Tells the readers of events that a state has changed past its handlers. A new entity has no rows there to
+    /// correct.
+    /// </summary>
+    private Message[] MarksOfEdit(ulong version) =>
+        version == 0 || Repair.Erases || machineVersion < EntityRequests.EventsVersion
+            ? []
+            : [new Message { Name = EntityRequests.PutBackEvent, Json = ByteString.CopyFromUtf8("{}") }];
 
     private Outcome Resend(ulong version)
     {
@@ -254,7 +259,8 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
 
         if (before.IsEmpty && !Repair.Converts && id.Trim().Length != id.Length)
         {
-            throw new RefusedException($"The id '{id}' begins or ends with a space, and is new. Correct it, or accept that with --convert.");
+            throw new RefusedException(
+                $"The id '{id}' begins or ends with a space, and is new. Correct it, or accept that with --convert.");
         }
 
         var state = new GivenState(type.StateCodec, Repair.HasForm ? Repair.Form : null);

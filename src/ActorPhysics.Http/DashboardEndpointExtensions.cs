@@ -18,7 +18,9 @@ public static class DashboardEndpointExtensions
     /// Serves the dashboard through the node of <c>AddActorPhysics</c> or <c>WithActorPhysics</c>, or one registered as <see cref="IMonitoredNode"/>.
     /// Whoever passes the application's authorization sees all of it but the entities themselves: see <see cref="ShowEntitiesTo"/>.
     /// </summary>
-    /// <returns>Call <c>RequireAuthorization</c> on it. The page is refused until the application has a rule for it.</returns>
+    /// <returns>
+    /// Call <c>RequireAuthorization</c> on it. The page is refused until the application has a rule for it.
+    /// </returns>
     public static IEndpointConventionBuilder MapActorPhysicsDashboard(this IEndpointRouteBuilder endpoints, string prefix = DefaultPrefix)
     {
         DashboardSite? site = null;

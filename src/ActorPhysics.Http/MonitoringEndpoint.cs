@@ -197,7 +197,9 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
             Health health = node is not null
                 ? await node.GetHealthAsync(cancellation).WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false)
                 : Health.OfNode(await read().WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false));
-            return needsReady ? (health.Level != HealthLevel.Unhealthy, health.WithoutData().ToString()) : (true, "alive");
+            return needsReady
+                ? (health.Level != HealthLevel.Unhealthy, health.WithoutData().ToString())
+                : (true, "alive");
         }
         catch (Exception cause) when (!cancellation.IsCancellationRequested)
         {

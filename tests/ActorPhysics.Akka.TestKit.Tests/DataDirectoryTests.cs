@@ -98,12 +98,14 @@ public sealed class DataDirectoryTests : IDisposable
     public async Task A_relative_archive_an_unexpanded_file_and_a_misnamed_section_are_refused()
     {
         await AssertRefusedAsync("The archive would begin in", $"DataDirectory={Folder}", "Archive=new-archive");
-        await AssertRefusedAsync("has the variable ${NODE}", "Journal=Sql", $"ConnectionString=Data Source={_volume}/${{NODE}}.db");
+        await AssertRefusedAsync(
+            "has the variable ${NODE}", "Journal=Sql", $"ConnectionString=Data Source={_volume}/${{NODE}}.db");
 
         await using WebApplication app = WebApplication.CreateSlimBuilder([$"--Physic:DataDirectory={Folder}"])
             .AddActorPhysics("bank", physics => physics.AddEntity<Account>("account")).Build();
         ActorSystem system = app.Services.GetRequiredService<ActorSystem>();
-        Assert.StartsWith("Physic:DataDirectory has no effect", Assert.Throws<PhysicsConfigurationException>(system.GetActorPhysics).Message);
+        Assert.StartsWith("Physic:DataDirectory has no effect",
+            Assert.Throws<PhysicsConfigurationException>(system.GetActorPhysics).Message);
         await system.Terminate();
     }
 
@@ -116,7 +118,8 @@ public sealed class DataDirectoryTests : IDisposable
         await using WebApplication app = Service([$"DataDirectory={Folder}", .. settings]);
         await app.StartAsync(CancellationToken.None);
 
-        var health = Health.OfNode(await app.Services.GetRequiredService<ActorSystem>().GetActorPhysics().GetStatusAsync());
+        var health =
+            Health.OfNode(await app.Services.GetRequiredService<ActorSystem>().GetActorPhysics().GetStatusAsync());
         await app.StopAsync(CancellationToken.None);
 
         Assert.Equal(asks, $"{health}".Contains("there is no continuous backup", StringComparison.Ordinal));

@@ -48,9 +48,11 @@ public sealed class OptionMistakeTests
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Configuration.AddJsonStream(new MemoryStream("""{ "Physics": { "DataDirectory": null } }"""u8.ToArray()));
-        using WebApplication app = builder.AddActorPhysics("bank", physics => physics.AddEntity<Account>("account")).Build();
+        using WebApplication app =
+            builder.AddActorPhysics("bank", physics => physics.AddEntity<Account>("account")).Build();
 
-        Assert.StartsWith("Physics:DataDirectory is null.", app.Services.FindActorPhysicsSettingsError(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Physics:DataDirectory is null.", app.Services.FindActorPhysicsSettingsError(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -58,12 +60,14 @@ public sealed class OptionMistakeTests
     [InlineData("Development", "", false)]
     [InlineData("Production", "anonymous", false)]
     [InlineData("Production", "fallback", false)]
-    public async Task A_route_without_a_rule_is_refused_outside_development(string environment, string rule, bool isRefused)
+    public async Task A_route_without_a_rule_is_refused_outside_development(
+        string environment, string rule, bool isRefused)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(
             ["--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=None", $"--environment={environment}"]);
         builder.AddActorPhysics("bank", physics => physics.AddEntity<Account>("account").NeedsAuthorization = true);
-        builder.Services.UseActorPhysicsInMemory().AddAuthorization(rules => rules.FallbackPolicy = rule == "fallback" ? rules.DefaultPolicy : null);
+        builder.Services.UseActorPhysicsInMemory()
+            .AddAuthorization(rules => rules.FallbackPolicy = rule == "fallback" ? rules.DefaultPolicy : null);
         WebApplication app = builder.Build().UseActorPhysics();
         RouteHandlerBuilder route = app.MapGet("/money", () => 1);
         _ = rule == "anonymous" ? route.AllowAnonymous() : route;

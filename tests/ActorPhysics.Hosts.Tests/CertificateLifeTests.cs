@@ -28,7 +28,8 @@ public sealed class CertificateLifeTests : IDisposable
     [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_client_loses_its_connection_when_its_certificate_expires_and_comes_back_with_renewed_files(Host host)
     {
-        await using HostCluster cluster = await new HostCluster(host, nodes: 1, $"{TlsSettings()}\n{Grant}").StartAsync();
+        await using HostCluster cluster =
+            await new HostCluster(host, nodes: 1, $"{TlsSettings()}\n{Grant}").StartAsync();
         await using ActorPhysicsClient client = await WithShortLivedAsync<ActorPhysicsClient, Exception>(files => ActorPhysicsClient.ConnectAsync(new ClientOptions
         {
             Nodes = [cluster.AddressOf(1)],

@@ -35,7 +35,8 @@ public sealed class IncompleteBackupTests
         Assert.Empty((await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output))).Gaps);
         await cluster.KillAsync(2);
 
-        BackupSummary saved = await BackupFile.SaveAsync(file, output => new BackupClient(client) { RequiresComplete = false }.WriteAsync(output));
+        BackupSummary saved = await BackupFile.SaveAsync(
+            file, output => new BackupClient(client) { RequiresComplete = false }.WriteAsync(output));
 
         Assert.Equal(new BackupGap("carts", new NodeId(2), "it did not answer"), Assert.Single(saved.Gaps));
         Assert.Equal(saved, BackupFile.Verify(file));

@@ -29,7 +29,8 @@ public sealed class MetricsTests : IDisposable
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri($"http://127.0.0.1:{LoopbackPorts.Find(1)[0]}") };
 
-    private string Endpoint => $"http.address = \"{_http.BaseAddress!.Authority}\", http.dashboard-token = {Dashboard.ParcelService.Token}";
+    private string Endpoint =>
+        $"http.address = \"{_http.BaseAddress!.Authority}\", http.dashboard-token = {Dashboard.ParcelService.Token}";
 
     public void Dispose() => _http.Dispose();
 

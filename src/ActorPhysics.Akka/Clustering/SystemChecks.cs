@@ -81,7 +81,9 @@ internal static class SystemChecks
     }
 
     /// <summary>Call it only for a system with remoting.</summary>
-    /// <exception cref="PhysicsConfigurationException">The port is unprotected, and the settings do not accept that.</exception>
+    /// <exception cref="PhysicsConfigurationException">
+    /// The port is unprotected, and the settings do not accept that.
+    /// </exception>
     public static void CheckTransport(Config config, DotNettySslSetup? tls)
     {
         bool needsTls = PhysicsSettings.Parse(
@@ -89,8 +91,8 @@ internal static class SystemChecks
         if (needsTls && TransportRisk(config, tls) is { } risk)
         {
             throw new PhysicsConfigurationException(
-                $"{risk}, with the options Tls and Tls.CoversRemoting. If only the nodes can reach the port, you can instead set "
-                + "Physics__NeedsRemoteTls=false, or in HOCON actorphysics.node.needs-remote-tls = off.");
+                $"{risk}, with the options Tls and Tls.CoversRemoting. If only the nodes can reach the port, "
+                + "set Physics__NeedsRemoteTls=false, or in HOCON actorphysics.node.needs-remote-tls = off.");
         }
     }
 

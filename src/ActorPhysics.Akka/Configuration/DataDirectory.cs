@@ -106,18 +106,22 @@ internal static class DataDirectory
     public static void CheckArchive(ActorSystem system, PhysicsSettings settings)
     {
         const string Example = "Physics__Archive=/mnt/backups";
-        if (NewStore.FindArchiveRefusal(settings.Options.Archive, HostedNode.FindServices(system), Example) is { } refusal)
+        if (NewStore.FindArchiveRefusal(
+            settings.Options.Archive, HostedNode.FindServices(system), Example) is { } refusal)
         {
             throw new PhysicsConfigurationException(refusal);
         }
     }
 
     /// <summary>Call it for a path that holds no data yet.</summary>
-    /// <param name="setting">The setting that gives the path; null if it is the default or <c>DataDirectory</c>.</param>
+    /// <param name="setting">
+    /// The setting that gives the path; null if it is the default or <c>DataDirectory</c>.
+    /// </param>
     /// <exception cref="PhysicsConfigurationException">A <see cref="NewStore"/> may not begin there.</exception>
     public static void CheckNewStore(ActorSystem system, string path, string? setting = null)
     {
-        string example = setting ?? "Physics__DataDirectory=/data/node, or physics.DataDirectory = \"/data/node\" in code";
+        string example =
+            setting ?? "Physics__DataDirectory=/data/node, or physics.DataDirectory = \"/data/node\" in code";
         if (NewStore.FindRefusal(path, HostedNode.FindServices(system), example) is { } refusal)
         {
             throw new PhysicsConfigurationException(refusal);
@@ -130,7 +134,8 @@ internal static class DataDirectory
     public static void CheckNewStore(ActorSystem system, PluginDatabase database, string suffix = "")
     {
         string file = database.GivenPath ?? SqliteFile;
-        string name = database.Plugin == PluginDatabase.Journal ? "ConnectionString" : $"{database.Plugin}.connection-string";
+        string name =
+            database.Plugin == PluginDatabase.Journal ? "ConnectionString" : $"{database.Plugin}.connection-string";
         CheckNewStore(system, file + suffix, file == SqliteFile ? null : $"{name} = \"Data Source=/data/node.db\"");
     }
 
@@ -184,7 +189,8 @@ internal static class DataDirectory
     private static string FullPathOf(string path)
     {
         bool isConnectionString = path.StartsWith("Data Source=", StringComparison.OrdinalIgnoreCase);
-        if (string.IsNullOrWhiteSpace(path) || isConnectionString || path.AsSpan().ContainsAny(Path.GetInvalidPathChars()))
+        if (string.IsNullOrWhiteSpace(path) || isConnectionString
+            || path.AsSpan().ContainsAny(Path.GetInvalidPathChars()))
         {
             throw new PhysicsConfigurationException($"DataDirectory must be the path of a folder, such as /data/node, and is '{path}'.");
         }

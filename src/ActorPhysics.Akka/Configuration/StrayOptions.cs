@@ -69,7 +69,9 @@ internal sealed class StrayOptions(IConfiguration configuration, ActorPhysicsOpt
         return 2 * ours.Length > settings.Length ? ours : [];
     }
 
-    /// <summary>A name that adds a word, such as <c>PhysicsDb</c>, is the application's, unless that word says nothing.</summary>
+    /// <summary>
+    /// A name that adds a word, such as <c>PhysicsDb</c>, is the application's, unless that word says nothing.
+    /// </summary>
     private static bool ResemblesOurs(string name)
     {
         string letters = string.Concat(name.Where(char.IsLetter));
@@ -98,7 +100,9 @@ internal sealed class StrayOptions(IConfiguration configuration, ActorPhysicsOpt
     private static IEnumerable<string> ValuesOf(IConfigurationSection setting) =>
         setting.AsEnumerable().Select(each => each.Value).OfType<string>().Where(value => value.Length > 0);
 
-    /// <summary>The application may have read the key itself. The option is then set, and not by the right key.</summary>
+    /// <summary>
+    /// The application may have read the key itself. The option is then set, and not by the right key.
+    /// </summary>
     private bool IsLost(Stray stray)
     {
         string[] given = [.. ValuesOf(stray.Setting)];

@@ -96,7 +96,8 @@ internal static class TypedOptions
         bool listsNodes = options.Nodes.Count > 0;
         string? problem = FindRawText(options) ?? FindRawText(options.Tls, "Tls.") ?? options switch
         {
-            { Archive: "" } => "Archive is empty, as from a variable that is not set. Name the archive, or write 'none'",
+            { Archive: "" } =>
+                "Archive is empty, as from a variable that is not set. Name the archive, or write 'none'",
             _ when !hasId && (discovers || options.Nodes.Count > 1) => "NodeId must be set: every node has a number of its own, the same at every start",
             _ when discovers && listsNodes => "set either Nodes or DiscoveryService",
             _ when listsNodes && options.NodeId > options.Nodes.Count =>

@@ -57,7 +57,8 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 snapshots = MisplacedData.Locate(snapshots, early, $"actorphysics/{settings.Cluster}/", system.Log);
             }
 
-            CheckNewFiles(system, Array.FindAll([located, snapshots], each => IsUsed(each) && each.FilePath is not null));
+            CheckNewFiles(
+                system, Array.FindAll([located, snapshots], each => IsUsed(each) && each.FilePath is not null));
             Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginChecks.CheckFolder);
             PluginDatabase synced = located with { Sync = SqliteDurability.NewSync() };
             DataOptions? ofJournal = DurableOptionsFor(synced);
@@ -84,10 +85,13 @@ internal sealed class DatabaseSetup(Config early) : Setup
         }
     }
 
-    /// <summary>That a file exists proves nothing, since it may be the application's own and come with each release.</summary>
+    /// <summary>
+    /// That a file exists proves nothing, since it may be the application's own and come with each release.
+    /// </summary>
     private static void CheckNewFiles(ActorSystem system, PluginDatabase[] files)
     {
-        PluginDatabase? doubtful = Array.Find(files, file => !Path.IsPathRooted(file.GivenPath) || RawText.FindProblem(file.GivenPath) is not null);
+        PluginDatabase? doubtful = Array.Find(
+            files, file => !Path.IsPathRooted(file.GivenPath) || RawText.FindProblem(file.GivenPath) is not null);
         if (doubtful is not null && !Array.Exists(files, file => file.HasRows("actorphysics/")))
         {
             DataDirectory.CheckNewStore(system, doubtful);

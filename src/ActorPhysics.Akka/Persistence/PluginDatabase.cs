@@ -39,7 +39,8 @@ internal sealed record PluginDatabase(
             : null;
 
     /// <summary>As <see cref="FilePath"/>, but as the connection string gives it.</summary>
-    public string? GivenPath => FilePath is null ? null : new SqliteConnectionStringBuilder(ConnectionString).DataSource;
+    public string? GivenPath =>
+        FilePath is null ? null : new SqliteConnectionStringBuilder(ConnectionString).DataSource;
 
     public static bool IsKnown(string provider) =>
         provider.StartsWith(ProviderName.SQLite, StringComparison.Ordinal) || provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal);

@@ -21,7 +21,8 @@ internal static class BackupCommands
         var file = new Argument<string>("file") { Description = "Where to write. An earlier backup of that name is replaced when the new one is complete." };
         var complete = new Option<bool?>("--require-complete")
         {
-            Description = "Wait for missing members of causal spaces, and then fail. That is the default; with 'false' they are left out and named.",
+            Description = "Wait for missing members of causal spaces, and then fail. That is the default; "
+                + "with 'false' they are left out and named.",
         };
         var only = new Option<string[]>("--space") { Description = "Take only this space, and the groups of the settings. Can be repeated." };
         var skipped = new Option<string[]>("--skip-space") { Description = "Leave this space out. Can be repeated." };
@@ -38,7 +39,8 @@ internal static class BackupCommands
         command.SetAction(async (parsed, cancellation) =>
         {
             string path = parsed.GetValue(file)!;
-            bool selects = parsed.GetValue(only) is [_, ..] || parsed.GetValue(skipped) is [_, ..] || parsed.GetValue(complete) is not null;
+            bool selects = parsed.GetValue(only) is [_, ..] || parsed.GetValue(skipped) is [_, ..]
+                || parsed.GetValue(complete) is not null;
             if (parsed.GetValue(from) is null ? parsed.GetValue(at) is not null : selects)
             {
                 throw new ArgumentException("--at needs --from, and --from takes the whole archive");
@@ -117,8 +119,9 @@ internal static class BackupCommands
             if (backup.MissesErasures)
             {
                 throw new ArgumentException(
-                    "A file knows nothing of later erasures, so erased entities would come back. Add --erasures-from with your "
-                    + "newest backup file or archive. If nothing was erased since, or you will erase it again, add --with-erased.");
+                    "A file knows nothing of later erasures, so erased entities would come back. "
+                    + "Add --erasures-from with your newest backup file or archive. "
+                    + "If nothing was erased since, or you will erase it again, add --with-erased.");
             }
 
             BackupSummary summary = BackupFile.Restore(() => backup.Sections, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));

@@ -67,10 +67,12 @@ internal static class ClusterCommand
         LocalByzantineFiles.Prepare(data, count, model);
         Directory.CreateDirectory(data);
         string? token = httpPort is null ? null : RandomNumberGenerator.GetHexString(32, lowercase: true);
-        string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort, token);
+        string[] files =
+            LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort, token);
         if (token is not null)
         {
-            await Console.Error.WriteLineAsync($"dashboard: http://127.0.0.1:{httpPort}/?token={token}").ConfigureAwait(false);
+            await Console.Error.WriteLineAsync($"dashboard: http://127.0.0.1:{httpPort}/?token={token}")
+                .ConfigureAwait(false);
         }
 
         if (host == NodeHost.Akka)

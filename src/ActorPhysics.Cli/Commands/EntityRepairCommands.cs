@@ -35,7 +35,10 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         var state = new Argument<string>("state") { Description = "The whole state as JSON." };
         const string Description = "Set an entity's state. Without --if-version or --force, it must not exist yet. "
             + "Example: actorphysics entities put wallet anna '{\"cents\":500}'";
-        var command = new Command("put", Description) { _type, _id, state, _version, _force, _convert, _withErased, _ignoreReaders, _dryRun };
+        var command = new Command("put", Description)
+        {
+            _type, _id, state, _version, _force, _convert, _withErased, _ignoreReaders, _dryRun,
+        };
         command.SetAction((parsed, cancellation) => RepairOneAsync(parsed, parsed.GetRequiredValue(state), cancellation));
         return command;
     }
@@ -43,7 +46,8 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
     public Command Delete()
     {
         const string Description = "Delete an entity with its timers, maps and lists. Example: actorphysics entities delete wallet anna --force";
-        var command = new Command("delete", Description) { _type, _id, _version, _force, _erase, _ignoreReaders, _dryRun };
+        var command =
+            new Command("delete", Description) { _type, _id, _version, _force, _erase, _ignoreReaders, _dryRun };
         command.SetAction((parsed, cancellation) => RepairOneAsync(parsed, state: null, cancellation));
         return command;
     }
@@ -56,7 +60,10 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         {
             Description = "Make no pause, because the entities in the file exchange nothing with each other.",
         };
-        var command = new Command("import", Description) { file, _force, _convert, _withErased, _ignoreReaders, _dryRun, keepTimers };
+        var command = new Command("import", Description)
+        {
+            file, _force, _convert, _withErased, _ignoreReaders, _dryRun, keepTimers,
+        };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using Stream lines = Open(parsed.GetRequiredValue(file));
@@ -105,7 +112,8 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         try
         {
             EntityRepairer repairer = RepairerOf(parsed, client);
-            await CheckReadersAsync(parsed, repairer, () => new HashSet<string> { ReaderCheck.TypeOf(key) }, cancellation);
+            await CheckReadersAsync(
+                parsed, repairer, () => new HashSet<string> { ReaderCheck.TypeOf(key) }, cancellation);
             bool isChanged = await repairer.RepairAsync(new EntityLine(key, version, json, Form: null), cancellation);
             if (!isChanged && state is null)
             {
@@ -125,7 +133,8 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
     }
 
     /// <summary>Every reader hears of an erasure.</summary>
-    private Task CheckReadersAsync(ParseResult parsed, EntityRepairer repairer, Func<ISet<string>?> findTypes, CancellationToken cancellation) =>
+    private Task CheckReadersAsync(
+        ParseResult parsed, EntityRepairer repairer, Func<ISet<string>?> findTypes, CancellationToken cancellation) =>
         parsed.GetValue(_ignoreReaders) || parsed.GetValue(_erase)
             ? Task.CompletedTask
             : ReaderCheck.RequireNoneAsync(repairer, findTypes, cancellation);

@@ -236,7 +236,8 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             ReadOnlySpan<byte> trimmed = text.Span[Ascii.TrimStart(text.Span)];
             if (number == 1 && FindOtherFormat(trimmed) is { } format)
             {
-                throw new FormatException($"the file must have one JSON object on each line, in UTF-8; line 1 shows that it is {format}");
+                throw new FormatException(
+                    $"the file must have one JSON object on each line, in UTF-8; line 1 shows that it is {format}");
             }
 
             isEmpty &= trimmed.IsEmpty;

@@ -209,7 +209,8 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     private static int FormOf(JsonElement form) =>
         form.ValueKind == JsonValueKind.Number && form.TryGetInt32(out int number) && number is >= 0 and <= JsonTrailer.MaxNumber
             ? number
-            : throw new FormatException($"Its 'form' is {form.GetRawText()}. Keep the whole number that the export has written, such as 0.");
+            : throw new FormatException(
+                $"Its 'form' is {form.GetRawText()}. Keep the whole number that the export has written, such as 0.");
 
     private static ByteString StateOf(JsonElement state)
     {

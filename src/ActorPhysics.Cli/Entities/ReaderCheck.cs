@@ -7,7 +7,8 @@ namespace ActorPhysics.Cli.Entities;
 
 /// <summary>
 /// A repair runs no handler, so it records none of the events from which consumers and projections build their data.
-/// The operator has to accept that before anything changes. Stalling the readers afterwards would stop their other work too.
+/// The operator has to accept that before anything changes. Stalling the readers afterwards would stop their other
+/// work too.
 /// </summary>
 internal static class ReaderCheck
 {
@@ -15,7 +16,8 @@ internal static class ReaderCheck
 
     /// <param name="findTypes">The types that would be repaired; null if that is not known.</param>
     /// <exception cref="RefusedException">A consumer or a projection follows one of them.</exception>
-    public static async Task RequireNoneAsync(EntityRepairer repairer, Func<ISet<string>?> findTypes, CancellationToken cancellation)
+    public static async Task RequireNoneAsync(
+        EntityRepairer repairer, Func<ISet<string>?> findTypes, CancellationToken cancellation)
     {
         ConsumerId[] readers = await new ConsumerRoster(repairer.Caller).ListAsync(cancellation);
         if (readers.Length > 0 && findTypes() is { } types)
@@ -25,9 +27,10 @@ internal static class ReaderCheck
 
         if (readers.Length > 0)
         {
+            string names = string.Join(" and the ", readers.Select(reader => $"{reader}"));
             throw new RefusedException(
-                $"A repair records none of your events, so the {string.Join(" and the ", readers.Select(reader => $"{reader}"))} "
-                + $"would keep the former data. Pass {Flag} if they handle the event $put-back, or you will correct their data yourself.");
+                $"A repair records none of your events, so the {names} would keep the former data. Pass {Flag} "
+                + "if they handle the event $put-back, or you will correct their data yourself.");
         }
     }
 
@@ -44,7 +47,8 @@ internal static class ReaderCheck
         {
             try
             {
-                types.Add(TypeOf(EntityLine.Read(line.Span.StartsWith(Encoding.UTF8.Preamble) ? line[Encoding.UTF8.Preamble.Length..] : line).Key));
+                int start = line.Span.StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0;
+                types.Add(TypeOf(EntityLine.Read(line[start..]).Key));
             }
             catch (Exception fault) when (fault is FormatException or EntityException)
             {

@@ -37,7 +37,8 @@ internal static class NewStore
             return null;
         }
 
-        return $"The archive would begin in {Path.GetFullPath(archive.Address)}, which depends on the current folder. {remedy}";
+        return $"The archive would begin in {Path.GetFullPath(archive.Address)}, "
+            + $"which depends on the current folder. {remedy}";
     }
 
     public static bool IsProduction(IServiceProvider? services) =>

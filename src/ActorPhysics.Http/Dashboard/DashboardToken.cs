@@ -28,7 +28,9 @@ internal sealed partial class DashboardToken(HttpSettings settings)
         LogAddress(logger, $"{(settings.UsesTls ? "https" : "http")}://{settings.Address}/{query}");
     }
 
-    /// <summary>Whether the request has the token. If its address has it, the browser gets it as a cookie for the next ones.</summary>
+    /// <summary>
+    /// Whether the request has the token. If its address has it, the browser gets it as a cookie for the next ones.
+    /// </summary>
     public bool Admits(HttpContext context)
     {
         if (!Matches(context.Request.Query[Parameter]))
@@ -36,7 +38,8 @@ internal sealed partial class DashboardToken(HttpSettings settings)
             return Matches(context.Request.Cookies[_cookie]);
         }
 
-        var options = new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Secure = context.Request.IsHttps };
+        var options =
+            new CookieOptions { HttpOnly = true, SameSite = SameSiteMode.Strict, Secure = context.Request.IsHttps };
         context.Response.Cookies.Append(_cookie, _token, options);
         return true;
     }
@@ -45,5 +48,6 @@ internal sealed partial class DashboardToken(HttpSettings settings)
     private static partial void LogAddress(ILogger logger, string address);
 
     private bool Matches(string? given) =>
-        CryptographicOperations.FixedTimeEquals(MemoryMarshal.AsBytes(given.AsSpan()), MemoryMarshal.AsBytes(_token.AsSpan()));
+        CryptographicOperations.FixedTimeEquals(
+            MemoryMarshal.AsBytes(given.AsSpan()), MemoryMarshal.AsBytes(_token.AsSpan()));
 }

@@ -36,7 +36,8 @@ internal sealed class NodeDashboard(IMonitoredNode node, DashboardToken? token)
             return _site.ServeAsync(context, path, new Viewer(viewer, EntitiesWithheld: null));
         }
 
-        // Off loopback a grant for everybody has opened the page. On loopback only the figures are open, as /metrics is.
+        // Off loopback a grant for everybody has opened the page. On loopback only the figures are open, as /metrics
+        // is.
         if (token is not null && path is "/cluster.json" or "/group.json")
         {
             return DashboardSite.RefuseAsync(context, StatusCodes.Status403Forbidden, LacksToken);

@@ -20,7 +20,8 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
 
     /// <summary>
     /// Null if the client may do everything. Without grants that holds on a port without TLS, which is on loopback,
-    /// and for a node's own certificate. Any other certificate proves only a name, since its authority may serve others too.
+    /// and for a node's own certificate. Any other certificate proves only a name, since its authority may serve
+    /// others too.
     /// </summary>
     public static AccessPolicy? For(PeerCertificate client, NodeOptions options)
     {
@@ -30,11 +31,14 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
             return isTrusted ? null : new AccessPolicy(client, [], options.Config.Group);
         }
 
-        AccessGrant[] grants = [.. options.Access.Grants.Where(grant => grant.Client == "*" || client.Proves(grant.Client))];
+        AccessGrant[] grants =
+            [.. options.Access.Grants.Where(grant => grant.Client == "*" || client.Proves(grant.Client))];
         return new AccessPolicy(client, grants, options.Config.Group);
     }
 
-    /// <summary>Whether the certificate has the name of a node with any id, since a node that joins is not listed yet.</summary>
+    /// <summary>
+    /// Whether the certificate has the name of a node with any id, since a node that joins is not listed yet.
+    /// </summary>
     public static bool IsOfNode(PeerCertificate client, NodeOptions options)
     {
         string cluster = GroupPlan.ClusterOf(options.Cluster).ToString();

@@ -14,7 +14,9 @@ public enum AccessRole
     Consume,
 }
 
-/// <summary>What clients may do. With TLS, a client needs a grant. Without it, every local process may do everything.</summary>
+/// <summary>
+/// What clients may do. With TLS, a client needs a grant. Without it, every local process may do everything.
+/// </summary>
 public sealed record AccessSettings
 {
     [ElementDefaults("grant-defaults")]

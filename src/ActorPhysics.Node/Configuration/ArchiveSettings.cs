@@ -6,7 +6,10 @@ namespace ActorPhysics.Hosting.Configuration;
 /// <summary>Continuous backup; the same on every node. See docs/operations/continuous-backup.md.</summary>
 public sealed record ArchiveSettings
 {
-    /// <summary>A folder that all nodes reach, or an address in S3 or Azure Blob Storage; null or <c>none</c> for no continuous backup.</summary>
+    /// <summary>
+    /// A folder that all nodes reach, or an address in S3 or Azure Blob Storage; null or <c>none</c> for no continuous
+    /// backup.
+    /// </summary>
     public string? Address { get; init; }
 
     /// <summary>The time between two restore points of a cluster that changes.</summary>

@@ -9,7 +9,10 @@ public sealed record HttpSettings
     /// <summary>Whether to serve HTTPS on loopback, too.</summary>
     public bool AlwaysTls { get; init; }
 
-    /// <summary>What a viewer without a certificate must show to the dashboard. If it is null, each start draws one and logs it.</summary>
+    /// <summary>
+    /// What a viewer without a certificate must show to the dashboard. If it is null, each start draws one and logs
+    /// it.
+    /// </summary>
     public string? DashboardToken { get; init; }
 
     internal bool UsesTls => Address is { } address && (AlwaysTls || !address.IsLoopback);

@@ -459,7 +459,8 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         const string Grants = $"{Root}.access.grants";
         bool hasTls = options.Transport.Tls.Enabled;
         Require(hasTls || !options.Http.UsesTls, "an address off loopback, or always-tls, needs transport.tls.enabled", $"{Root}.http.address");
-        Require(options.Http.DashboardToken is null or { Length: >= 16 }, "needs at least 16 characters", $"{Root}.http.dashboard-token");
+        Require(options.Http.DashboardToken is null or { Length: >= 16 }, "needs at least 16 characters",
+            $"{Root}.http.dashboard-token");
         Require(hasTls || options.Access.Grants.IsEmpty, "grants need transport.tls.enabled: clients are identified by their certificates", Grants);
         foreach ((int i, AccessGrant grant) in options.Access.Grants.Index())
         {

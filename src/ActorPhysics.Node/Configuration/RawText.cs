@@ -2,13 +2,18 @@ using System.Text.RegularExpressions;
 
 namespace ActorPhysics.Hosting.Configuration;
 
-/// <summary>Recognizes the value of a setting that a shell or a deployment tool should have worked on, and has not.</summary>
+/// <summary>
+/// Recognizes the value of a setting that a shell or a deployment tool should have worked on, and has not.
+/// </summary>
 internal static partial class RawText
 {
-    [GeneratedRegex(@"\$\{[^}]*\}|\$\(\w+\)|\$[A-Za-z_]\w*|%[A-Za-z_]\w*%", RegexOptions.None, matchTimeoutMilliseconds: 60_000)]
+    [GeneratedRegex(
+        @"\$\{[^}]*\}|\$\(\w+\)|\$[A-Za-z_]\w*|%[A-Za-z_]\w*%", RegexOptions.None, matchTimeoutMilliseconds: 60_000)]
     private static partial Regex Variable { get; }
 
-    /// <summary>Null if the text can be meant as it stands. A path that exists always can, since it may hold data.</summary>
+    /// <summary>
+    /// Null if the text can be meant as it stands. A path that exists always can, since it may hold data.
+    /// </summary>
     public static string? FindProblem(string? text)
     {
         if (string.IsNullOrEmpty(text) || Path.Exists(text))

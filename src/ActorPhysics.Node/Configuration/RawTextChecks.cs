@@ -2,7 +2,9 @@ using ActorPhysics.Hosting.Configuration.Binding;
 
 namespace ActorPhysics.Hosting.Configuration;
 
-/// <summary>Looks for <see cref="RawText"/> in the settings that take any text. HOCON expands nothing inside quotes.</summary>
+/// <summary>
+/// Looks for <see cref="RawText"/> in the settings that take any text. HOCON expands nothing inside quotes.
+/// </summary>
 internal static class RawTextChecks
 {
     public static void Run(NodeOptions options, Findings findings)

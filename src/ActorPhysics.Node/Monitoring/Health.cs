@@ -169,11 +169,15 @@ public sealed class Health
             .Select(problem => SparesUsers(problem) ? problem with { Level = HealthLevel.Degraded } : problem));
     }
 
-    /// <summary>For a probe, which anybody may send. The problems of consumers and crashes name entities and quote errors.</summary>
+    /// <summary>
+    /// For a probe, which anybody may send. The problems of consumers and crashes name entities and quote errors.
+    /// </summary>
     internal Health WithoutData() => new(Problems.Select(problem => problem.Kind switch
     {
-        ProblemKind.StalledConsumer => problem with { Description = "a consumer of events has stalled; see 'actorphysics health'" },
-        ProblemKind.SetAside => problem with { Description = "work of an entity is set aside; see 'actorphysics health'" },
+        ProblemKind.StalledConsumer =>
+            problem with { Description = "a consumer of events has stalled; see 'actorphysics health'" },
+        ProblemKind.SetAside =>
+            problem with { Description = "work of an entity is set aside; see 'actorphysics health'" },
         _ => problem,
     }));
 

@@ -105,7 +105,8 @@ internal sealed class StatusReporter(NodeCore node)
 
     private IEnumerable<NodeProblem> MissingArchive()
     {
-        const string Problem = "there is no continuous backup. Set Physics__Archive (archive.address) to its address, or to 'none'";
+        const string Problem =
+            "there is no continuous backup. Set Physics__Archive (archive.address) to its address, or to 'none'";
         return node.Ports.NeedsArchive && node.Options is { Archive.Address: null, Node.TakesReplicas: true }
             ? [new NodeProblem(Problem, BlocksReadiness: false) { IsOfArchive = true }]
             : [];

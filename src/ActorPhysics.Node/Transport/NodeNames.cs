@@ -9,8 +9,11 @@ internal static class NodeNames
     /// <param name="cluster">What stands for <c>{cluster}</c>.</param>
     public static Regex Matcher(string pattern, string cluster)
     {
-        IEnumerable<string> parts = pattern.Replace("{cluster}", cluster, StringComparison.Ordinal).Split("{node}").Select(Regex.Escape);
+        IEnumerable<string> parts =
+            pattern.Replace("{cluster}", cluster, StringComparison.Ordinal).Split("{node}").Select(Regex.Escape);
         return new Regex(
-            $@"\A{string.Join("[0-9]+", parts)}\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, TimeSpan.FromMinutes(1));
+            $@"\A{string.Join("[0-9]+", parts)}\z",
+            RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
+            TimeSpan.FromMinutes(1));
     }
 }

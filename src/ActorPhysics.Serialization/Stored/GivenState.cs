@@ -21,7 +21,8 @@ public sealed class GivenState(StoredCodec codec, int? form)
     /// <returns>Why the state is refused; null if it is not.</returns>
     public string? TryStore(ByteString given, ByteString before, bool converts, out ByteString stored)
     {
-        if (given.Length <= StoredCodec.MaxValueBytes && !HasNull(given.Span) && codec.Graph?.TryRewrite(given.Span) is { } escaped)
+        if (given.Length <= StoredCodec.MaxValueBytes && !HasNull(given.Span)
+            && codec.Graph?.TryRewrite(given.Span) is { } escaped)
         {
             stored = escaped;
             return null;
@@ -45,15 +46,20 @@ public sealed class GivenState(StoredCodec codec, int? form)
             return LacksVersion();
         }
 
-        string? change = IsStoredAsGiven(given.Span, stored.Span) ? null : FindChange(Parse(given), Parse(stored), before);
+        string? change =
+            IsStoredAsGiven(given.Span, stored.Span) ? null : FindChange(Parse(given), Parse(stored), before);
         change ??= HasNull(stored.Span) ? FindStrayNull(value, before) : null;
         return change is null ? null : $"{change}. Correct it, or accept that with --convert.";
     }
 
     private static bool HasNull(ReadOnlySpan<byte> json) => json.IndexOf("null"u8) >= 0;
 
-    /// <summary>Names the first member that the given state leaves out, and that would thereby lose its value.</summary>
-    /// <param name="present">What the entity has at this place. In a list that is every item, since an edit may move them.</param>
+    /// <summary>
+    /// Names the first member that the given state leaves out, and that would thereby lose its value.
+    /// </summary>
+    /// <param name="present">
+    /// What the entity has at this place. In a list that is every item, since an edit may move them.
+    /// </param>
     private static string? FindReset(JsonElement given, JsonElement stored, JsonElement[] present, string path)
     {
         given = Unwrapped(given);
@@ -85,13 +91,16 @@ public sealed class GivenState(StoredCodec codec, int? form)
 
             bool isLost = member.Name is not (MigrationSteps.VersionName or StoredObject.IdName)
                 && Array.Exists(values, each => !JsonElement.DeepEquals(each, member.Value));
-            return isLost ? $"{path}.{member.Name} is missing, and would be reset to {member.Value.GetRawText()}" : null;
+            return isLost
+                ? $"{path}.{member.Name} is missing, and would be reset to {member.Value.GetRawText()}"
+                : null;
         }
     }
 
     private static bool HasParts(JsonElement value) => value.ValueKind is JsonValueKind.Object or JsonValueKind.Array;
 
-    private static JsonElement? MemberOf(JsonElement owner, string name) => owner.TryGetProperty(name, out JsonElement value) ? value : null;
+    private static JsonElement? MemberOf(JsonElement owner, string name) =>
+        owner.TryGetProperty(name, out JsonElement value) ? value : null;
 
     private static JsonElement Unwrapped(JsonElement value) => IsWrapper(value) ? value.GetProperty("$values") : value;
 
@@ -168,7 +177,8 @@ public sealed class GivenState(StoredCodec codec, int? form)
             return null;
         }
 
-        return FindReset(given, stored, [TryRead(before) is { } state ? Parse(codec.Write(state).Json) : present], "state");
+        return FindReset(
+            given, stored, [TryRead(before) is { } state ? Parse(codec.Write(state).Json) : present], "state");
     }
 
     /// <summary>A null that the entity has already is the application's own.</summary>

@@ -120,7 +120,9 @@ public abstract class StoredCodec
     }
 
     /// <inheritdoc cref="Decode(ReadOnlySpan{byte})"/>
-    /// <remarks>A repair turns <paramref name="checksRenames"/> off, because its unknown members are more likely misspelt.</remarks>
+    /// <remarks>
+    /// A repair turns <paramref name="checksRenames"/> off, because its unknown members are more likely misspelt.
+    /// </remarks>
     internal object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand, bool checksRenames = true)
     {
         context = new ReadContext(Role, JsonTrailer.Of(json)) { OwnMembersEnd = OwnMembersMark.Find(json), IsByHand = isByHand };

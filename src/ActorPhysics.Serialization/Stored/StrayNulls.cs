@@ -56,7 +56,8 @@ internal sealed class StrayNulls
 
     private void VisitMembers(object owner, StoredObject type, string path)
     {
-        foreach (StoredProperty property in type.Properties.Where(each => each is { IsWritten: true, MayBeUnset: false }))
+        foreach (StoredProperty property in type.Properties.Where(
+            each => each is { IsWritten: true, MayBeUnset: false }))
         {
             if (property.TryGetStoredValue(owner, out object? value))
             {

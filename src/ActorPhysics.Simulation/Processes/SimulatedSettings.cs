@@ -23,7 +23,8 @@ internal static class SimulatedSettings
         {
             Cluster = Defaults.Cluster with
             {
-                Nodes = [.. listed.Select(node => new ClusterNodeSettings { Id = node, Name = $"n{node.Value}", Address = AddressOf(node) })],
+                Nodes = [.. listed.Select(node =>
+                    new ClusterNodeSettings { Id = node, Name = $"n{node.Value}", Address = AddressOf(node) })],
 
                 // Faults begin before the first election, and may take a founder away for good.
                 NeedsAllFounders = false,

@@ -142,8 +142,14 @@ public sealed class AkkaHostingSpecs
     {
         await using var nodes = new HostedNodes();
         Task<IHost> StartAsync(int id, int address) => nodes.StartAsync(
-            new ActorPhysicsOptions { DiscoveryService = "shop", Founders = 3, NeedsAllFounders = false, NodeId = id, Address = nodes.Addresses[address] }
-                .AddGroup<Counter>("counter"),
+            new ActorPhysicsOptions
+            {
+                DiscoveryService = "shop",
+                Founders = 3,
+                NeedsAllFounders = false,
+                NodeId = id,
+                Address = nodes.Addresses[address],
+            }.AddGroup<Counter>("counter"),
             $"akka.discovery {{ method = config, config.services.shop.endpoints = [\"{nodes.Addresses[0]}\"] }}");
 
         // A lookup that shows a node alone founds nothing.

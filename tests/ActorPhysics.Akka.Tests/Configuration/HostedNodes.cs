@@ -43,7 +43,8 @@ internal sealed class HostedNodes : IAsyncDisposable
 
     public async Task<IHost> StartAsync(Action<AkkaConfigurationBuilder> configure, string hocon = "")
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = Environments.Development });
+        HostApplicationBuilder builder =
+            Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = Environments.Development });
         builder.Services.AddSingleton(new Add(100)).AddHealthChecks();
         AddServices?.Invoke(builder.Services);
         builder.Services.AddAkka("hosted", akka => configure(akka

@@ -19,7 +19,8 @@ public sealed class StrayOptionTests
     [InlineData("Physics:Archive=/backups")]
     public void An_option_that_has_not_reached_the_node_is_refused(string setting)
     {
-        var refusal = Assert.Throws<PhysicsConfigurationException>(() => CheckStrays(new ActorPhysicsOptions(), setting));
+        var refusal =
+            Assert.Throws<PhysicsConfigurationException>(() => CheckStrays(new ActorPhysicsOptions(), setting));
 
         Assert.Contains("has no effect", refusal.Message, StringComparison.Ordinal);
     }
@@ -33,8 +34,10 @@ public sealed class StrayOptionTests
     [InlineData("actorphysics:archive:address=/backups")]
     [InlineData("ActorPhysics:Zone=north")]
     public void The_applications_own_settings_are_left_alone(params string[] settings) =>
-        Assert.Null(Record.Exception(() => CheckStrays(new ActorPhysicsOptions { Zone = "read by the application" }, settings)));
+        Assert.Null(Record.Exception(
+            () => CheckStrays(new ActorPhysicsOptions { Zone = "read by the application" }, settings)));
 
     private static void CheckStrays(ActorPhysicsOptions options, params string[] settings) =>
-        new StrayOptions(new ConfigurationBuilder().AddCommandLine(settings).Build(), options).Check(checksSections: true);
+        new StrayOptions(new ConfigurationBuilder().AddCommandLine(settings).Build(), options)
+            .Check(checksSections: true);
 }

@@ -52,11 +52,13 @@ public sealed class LostSettingsTests
     {
         IConfiguration root = new ConfigurationBuilder().AddInMemoryCollection([new(key, value)]).Build();
 
-        Assert.Equal(isRefused ? typeof(ConfigurationException) : null, Record.Exception(() => NodeOptions.FromConfiguration(root))?.GetType());
+        Assert.Equal(isRefused ? typeof(ConfigurationException) : null,
+            Record.Exception(() => NodeOptions.FromConfiguration(root))?.GetType());
     }
 
     [Fact]
-    public void By_default_a_group_is_founded_only_by_all_its_founders() => Assert.True(NodeOptions.Default().Cluster.NeedsAllFounders);
+    public void By_default_a_group_is_founded_only_by_all_its_founders() =>
+        Assert.True(NodeOptions.Default().Cluster.NeedsAllFounders);
 
     [Fact]
     public void Includes_are_found_as_specified_and_a_missing_one_gets_a_warning()

@@ -42,7 +42,8 @@ public sealed class StandaloneExitTests
     [Fact]
     public async Task In_production_a_new_store_in_the_current_folder_ends_the_host_with_the_exit_code_3()
     {
-        HostApplicationBuilder builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(settings: null);
+        HostApplicationBuilder builder =
+            Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddStandaloneActorPhysics(NodeOptions.FromText("actorphysics.node.data-dir = new-node"));
         try
         {

@@ -121,8 +121,10 @@ public sealed class DashboardAccessTests : IDisposable
         await service.App.StartAsync(CancellationToken.None);
         await service.Entities.Get<Parcel>("anna").AskAsync(new Label("secret"));
 
-        await GetAsync($"{service.Url}/actorphysics/cluster.json", HttpStatusCode.Forbidden, "RequireAuthorization", host: "localhost");
-        foreach (string path in (string[])["cluster.json?", "group.json?group=1000&", "search.json?type=parcel&", "entity.json?type=parcel&id=anna&"])
+        await GetAsync($"{service.Url}/actorphysics/cluster.json", HttpStatusCode.Forbidden, "RequireAuthorization",
+            host: "localhost");
+        foreach (string path in (string[])["cluster.json?", "group.json?group=1000&", "search.json?type=parcel&",
+            "entity.json?type=parcel&id=anna&"])
         {
             string url = $"{service.MonitoringUrl}/{path}";
             await GetAsync(url, HttpStatusCode.Forbidden, "token", host: "localhost");
@@ -130,7 +132,8 @@ public sealed class DashboardAccessTests : IDisposable
             await GetAsync($"{url}token={ParcelService.Token}", HttpStatusCode.OK, host: "localhost");
         }
 
-        Assert.DoesNotContain("anna", await GetAsync($"{service.MonitoringUrl}/application.json", HttpStatusCode.OK, "Label", host: "localhost"));
+        Assert.DoesNotContain("anna", await GetAsync(
+            $"{service.MonitoringUrl}/application.json", HttpStatusCode.OK, "Label", host: "localhost"));
     }
 
     private static async Task<MonitoringEndpoint> StartAsync(int port, string settings) =>

@@ -59,7 +59,8 @@ public sealed class EntityStorageTests : IDisposable
         return CliProcess.StartOther(
             Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec",
             "--runtimeconfig", InFolder("actorphysics.runtimeconfig.json"), "--depsfile", InFolder(TemplateService.Dependencies), InFolder(program),
-            "--contentRoot", _folder.CreateSubdirectory("content").FullName, "--urls", _url, "--Physics:NeedsAuthorization=false",
+            "--contentRoot", _folder.CreateSubdirectory("content").FullName, "--urls", _url,
+            "--Physics:NeedsAuthorization=false",
             "--Physics:ConnectionString", Quoted.DataSource(InFolder("node.db")));
 
         bool IsDeployed(string file) => without is null || !Path.GetFileName(file).Contains(without, StringComparison.OrdinalIgnoreCase);

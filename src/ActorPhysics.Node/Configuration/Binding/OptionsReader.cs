@@ -32,8 +32,10 @@ internal static class OptionsReader
         var findings = new Findings();
         findings.Warnings.AddRange((configuration as IConfigurationRoot)?.Providers.OfType<HoconConfigurationProvider>().SelectMany(file => file.Warnings) ?? []);
         HoconObject section = ConfigurationTree.Of(configuration, [NodeOptions.SectionName]).Find(NodeOptions.SectionName) is HoconObject given ? given.MergedOver(Defaults) : Defaults;
-        IEnumerable<string> suspects = configuration.GetChildren().Where(MayBeOurs).Select(each => each.Key.ToLowerInvariant());
-        HoconObject others = ConfigurationTree.Of(configuration, Defaults.Fields.Select(field => field.Key).Concat(suspects));
+        IEnumerable<string> suspects =
+            configuration.GetChildren().Where(MayBeOurs).Select(each => each.Key.ToLowerInvariant());
+        HoconObject others =
+            ConfigurationTree.Of(configuration, Defaults.Fields.Select(field => field.Key).Concat(suspects));
         MisplacedSettings.Check(others, section, Defaults, findings);
         IEnumerable<string> joined = Defaults.Fields.Select(field => $"{NodeOptions.SectionName}_{field.Key}");
         foreach (string key in joined.Where(key => configuration.GetSection(key).GetChildren().Any()))
@@ -69,13 +71,17 @@ internal static class OptionsReader
             ?? throw new ConfigurationException(field.Location, NodeOptions.SectionName, $"must be an object, not {field.Value.Kind}");
     }
 
-    /// <summary>Whether a section may be ours under a wrong name, or hold ours. All others are the application's.</summary>
+    /// <summary>
+    /// Whether a section may be ours under a wrong name, or hold ours. All others are the application's.
+    /// </summary>
     private static bool MayBeOurs(IConfigurationSection section)
     {
         const string Root = NodeOptions.SectionName;
-        bool HasOurKeys(IConfigurationSection each) => Defaults.Fields.Any(field => each.GetSection(field.Key).Exists());
+        bool HasOurKeys(IConfigurationSection each) =>
+            Defaults.Fields.Any(field => each.GetSection(field.Key).Exists());
 
-        return (HasOurKeys(section) && Spelling.Nearest(section.Key, [Root]) is not null) || HasOurKeys(section.GetSection(Root));
+        return (HasOurKeys(section) && Spelling.Nearest(section.Key, [Root]) is not null)
+            || HasOurKeys(section.GetSection(Root));
     }
 
     private static HoconInput LoadReference()

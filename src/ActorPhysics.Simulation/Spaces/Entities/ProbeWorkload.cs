@@ -305,7 +305,8 @@ internal sealed class ProbeWorkload : EntityWorkload
             await DelayAsync(Clients[0], delay).ConfigureAwait(false);
             (WorldTime at, int began) = (Run.Events.Now, _history.Next());
             using var file = new MemoryStream();
-            if (await TryAsync(new BackupClient(process.Client) { RequiresComplete = false }.WriteAsync(file)).ConfigureAwait(false))
+            if (await TryAsync(
+                new BackupClient(process.Client) { RequiresComplete = false }.WriteAsync(file)).ConfigureAwait(false))
             {
                 return (new TakenBackup(at, Run.Events.Now, file.ToArray()), began, _history.Next());
             }

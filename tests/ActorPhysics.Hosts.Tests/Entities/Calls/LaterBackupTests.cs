@@ -157,7 +157,8 @@ public sealed class LaterBackupTests
 
     private static async Task<HostCluster> RestoreAsync(Host host, string backup)
     {
-        CliResult restore = await CommandLine.RunAsync("restore", backup, "--with-erased", "--data", $"{backup}.restored");
+        CliResult restore =
+            await CommandLine.RunAsync("restore", backup, "--with-erased", "--data", $"{backup}.restored");
         Assert.True(restore.ExitCode == 0, restore.ToString());
         return await StartAsync(host, await File.ReadAllTextAsync(Path.Combine($"{backup}.restored", "restore.conf")));
     }

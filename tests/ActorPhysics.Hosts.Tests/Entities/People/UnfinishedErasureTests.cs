@@ -21,7 +21,8 @@ public sealed class UnfinishedErasureTests
 
         await AssertNamedAsync(archive, "--at", before);
         await AssertNamedAsync(file, "--erasures-from", archive);
-        Assert.Contains("--erasures-from", (await CommandLine.RunAsync("restore", file, "--data", $"{file}.restored")).Errors);
+        Assert.Contains(
+            "--erasures-from", (await CommandLine.RunAsync("restore", file, "--data", $"{file}.restored")).Errors);
         Assert.False(Directory.Exists($"{file}.restored"));
         Assert.True(FileSearch.Has(file, Secret));
         foreach (string time in (string[])["latest", before])

@@ -137,13 +137,15 @@ public sealed class RepairTests
     [Fact]
     public async Task A_repair_waits_for_a_flag_while_a_reader_follows_the_type_and_then_tells_it()
     {
-        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Cart>("cart"));
+        await using HostCluster cluster =
+            await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Cart>("cart"));
         await cluster.UntilEntitiesAreCurrentAsync();
         EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
         await entities.Get<Customer>("a").AskAsync(new Rename("Anna", "a@shop"));
         await new ConsumerRoster(entities.Caller).AddAsync(new ConsumerId("customer", "names", IsProjection: true));
         string file = Path.Combine(cluster.Folder, "customers.jsonl");
-        string line = (await cluster.SucceedsAsync("entities", "export", "customer")).Replace("Anna", "Anne", StringComparison.Ordinal);
+        string line = (await cluster.SucceedsAsync("entities", "export", "customer"))
+            .Replace("Anna", "Anne", StringComparison.Ordinal);
         await File.WriteAllTextAsync(file, line);
 
         await RefusedAsync(cluster, "the projection 'names' of 'customer'", "import", file);
@@ -161,7 +163,8 @@ public sealed class RepairTests
     [Fact]
     public async Task A_slip_in_an_edited_export_changes_nothing_and_is_named()
     {
-        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Cart>("cart"));
+        await using HostCluster cluster =
+            await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Cart>("cart"));
         const string State = """{"owner":"Anna","note":"gift","tags":["new"],"items":[{"sku":"ink","count":2}]}""";
         await cluster.SucceedsAsync("entities", "put", "cart", "a", State);
         string line = await cluster.SucceedsAsync("entities", "export", "cart");
