@@ -1,5 +1,4 @@
 using System.Net;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
