@@ -90,7 +90,10 @@ internal static class BackupCommands
         };
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
-        var hold = new Option<bool>("--hold") { Description = "Pause the timers too, and not only the calls and effects, until 'outbox resume --all'." };
+        var hold = new Option<bool>("--hold")
+        {
+            Description = "Pause the timers too, and not only the calls and effects, until 'outbox resume --all'.",
+        };
         var verify = new Option<bool>("--verify") { Description = "Only check the file, and list its groups and spaces." };
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")

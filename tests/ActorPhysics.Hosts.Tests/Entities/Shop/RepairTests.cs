@@ -138,7 +138,8 @@ public sealed class RepairTests
     public async Task A_repair_waits_for_a_flag_while_a_reader_follows_the_type_and_then_tells_it()
     {
         await using HostCluster cluster =
-            await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Cart>("cart"));
+            await Customers.StartAsync(
+                Host.Standalone, machines => machines.AddEntity<Customer>("customer").AddEntity<Cart>("cart"));
         await cluster.UntilEntitiesAreCurrentAsync();
         EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
         await entities.Get<Customer>("a").AskAsync(new Rename("Anna", "a@shop"));
