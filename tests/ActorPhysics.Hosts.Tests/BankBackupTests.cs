@@ -56,6 +56,8 @@ public sealed class BankBackupTests : IDisposable
         Assert.All(entries[false].GroupBy(entry => entry.Transfer), halves => Assert.Equal(2, halves.Count()));
         string[] payouts = [.. entries[true].Select(entry => entry.Transfer)];
         Assert.Superset(new HashSet<string> { _paid.First(), "after" }, payouts.ToHashSet());
+        Assert.Empty(delivered);
+        await restored.ReleaseAsync();
         await HostCluster.UntilAsync(() => Task.FromResult(payouts.All(payout => delivered.GetValueOrDefault(payout) == DeliveryResult.Delivered)));
         Assert.Equal(_paid.Distinct(), _paid);
         Assert.Empty(payouts.Except(_paid));
