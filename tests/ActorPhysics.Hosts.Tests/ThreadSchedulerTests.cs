@@ -3,6 +3,7 @@ using ActorPhysics.Akka.Loops;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Routing;
 
 namespace ActorPhysics.Hosts.Tests;
 
@@ -31,6 +32,26 @@ public sealed class ThreadSchedulerTests : IDisposable
         Assert.Equal(["fails", "cancels", "goes on", "goes on", "goes on"], _ran.Take(5));
     }
 
+    [Theory]
+    [InlineData(typeof(HashedWheelTimerScheduler))]
+    [InlineData(typeof(ThreadScheduler))]
+    public async Task A_scheduled_message_is_exempt_from_the_check_of_serialization(Type scheduler)
+    {
+        using var system = ActorSystem.Create("checked", $"""
+            akka.actor.serialize-messages = on
+            akka.scheduler.implementation = "{scheduler.AssemblyQualifiedName}"
+            """);
+        IActorRef runner = system.ActorOf(Props.Create<Runner>());
+        IActorRef pool = system.ActorOf(Props.Create<Runner>().WithRouter(new RoundRobinPool(2)));
+
+        system.Scheduler.ScheduleTellOnce(Soon, runner, Note("once"), ActorRefs.NoSender);
+        system.Scheduler.ScheduleTellRepeatedly(Soon, Soon, runner, Note("repeatedly"), ActorRefs.NoSender);
+        system.Scheduler.ScheduleTellOnce(Soon, pool, new Broadcast(PoisonPill.Instance), ActorRefs.NoSender);
+
+        await Eventually.HoldsAsync(() => Task.FromResult(_ran.Distinct().Count() == 2));
+        Assert.True(await pool.WatchAsync().WaitAsync(Eventually.Patience));
+    }
+
     [Fact]
     public void A_stop_runs_what_still_waits_and_takes_no_more()
     {
@@ -47,4 +68,9 @@ public sealed class ThreadSchedulerTests : IDisposable
     }
 
     private Action Note(string name) => () => _ran.Enqueue(name);
+
+    private sealed class Runner : UntypedActor
+    {
+        protected override void OnReceive(object message) => ((Action)message)();
+    }
 }

@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Loops;
 using Akka.Actor;
+using Akka.Actor.Scheduler;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
@@ -25,11 +26,11 @@ internal sealed class ThreadScheduler(Config config, ILoggingAdapter log) : Sche
     public void Dispose() => Array.ForEach(_thread.Stop(SchedulerConfig.GetTimeSpan("akka.scheduler.shutdown-timeout")), work => work.Run());
 
     protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Add(delay, TimeSpan.Zero, () => receiver.Tell(message, sender), cancelable);
+        Add(delay, TimeSpan.Zero, Telling(receiver, message, sender), cancelable);
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Add(initialDelay, interval, () => receiver.Tell(message, sender), cancelable);
+        Add(initialDelay, interval, Telling(receiver, message, sender), cancelable);
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, action, cancelable);
@@ -43,6 +44,13 @@ internal sealed class ThreadScheduler(Config config, ILoggingAdapter log) : Sche
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Add(initialDelay, interval, action.Run, cancelable);
 
+    /// <summary>As Akka's scheduler does, it marks a message for a local actor, which exempts it from <c>serialize-messages</c>.</summary>
+    private static Action Telling(ICanTell receiver, object message, IActorRef sender)
+    {
+        object told = receiver is ActorRefWithCell ? ScheduledMessage.Of(message) : message;
+        return () => receiver.Tell(told, sender);
+    }
+
     private void Add(TimeSpan delay, TimeSpan interval, Action action, ICancelable? cancelable)
     {
         if (!_thread.TryAdd(new Scheduled(this, delay, interval, action, cancelable), delay))
@@ -50,6 +58,14 @@ internal sealed class ThreadScheduler(Config config, ILoggingAdapter log) : Sche
             throw new SchedulerException("The scheduler has stopped.");
         }
     }
+
+    private record ScheduledMessage(object Message) : IScheduledTellMsg
+    {
+        public static ScheduledMessage Of(object message) =>
+            message is INotInfluenceReceiveTimeout ? new QuietMessage(message) : new ScheduledMessage(message);
+    }
+
+    private sealed record QuietMessage(object Message) : ScheduledMessage(Message), INotInfluenceReceiveTimeout;
 
     /// <param name="interval">Zero for work that runs once.</param>
     private sealed class Scheduled(ThreadScheduler scheduler, TimeSpan delay, TimeSpan interval, Action action, ICancelable? cancelable) : ITimedWork
