@@ -141,6 +141,7 @@
     - href: design/repair.md
     - href: design/scheduler.md
     - href: design/delivery.md
+    - href: design/actors.md
     - href: design/outbox.md
     - href: design/attempts.md
     - href: design/call-limits.md

@@ -92,10 +92,13 @@ public static class ActorPhysicsHostingExtensions
     }
 
     /// <summary>
-    /// Lets dependency injection supply the node's <see cref="EntityClient"/>. Akka.Hosting's own callback runs too late to add a service.
+    /// Lets dependency injection supply the node's <see cref="EntityClient"/>, and has the host wait for running calls before it
+    /// stops any service. Akka.Hosting's own callback runs too late to add a service.
     /// </summary>
     public static IServiceCollection AddEntityClient(this IServiceCollection services) =>
-        services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
+        services
+            .AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities)
+            .AddHostedService<EarlyDrain>();
 
     private static async Task StartOrRefuseAsync(ActorSystem system, IActorRegistry registry, HostedNode hosted, bool formsCluster)
     {

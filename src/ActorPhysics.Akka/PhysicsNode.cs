@@ -26,7 +26,6 @@ using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Wire.Machines;
-using Akka;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 
@@ -106,9 +105,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _archive = ArchiveWatch.IsWanted(Settings.Options) ? new ArchiveHost(Settings.Options, data, Client, WithArchiveWatchAsync) : null;
         _ = CloseClientAsync();
         _ = NodeExit.Of(system).FailAfterAsync(_ended.Task, "the node's actor has stopped");
-        CoordinatedShutdown.Get(system).AddTask(CallDrainPhase.Of(system), "drain-calls", DrainCallsAsync);
-        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
-        CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
+        Stop = new NodeStop(this, system, _actor, _ended.Task, () => _archive?.FinishAsync() ?? Task.CompletedTask);
+        Stop.AddPhases();
         if (system.Settings.HasCluster)
         {
             Action<string> report = finding => _clusterSplit = finding;
@@ -122,6 +120,12 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     /// <summary>Completes, with the reason, when the node's storage has stopped until a restart.</summary>
     [Experimental("APINTERNAL")]
     public Task<string> StorageFailed { get; }
+
+    /// <summary>How long the node's own phases of an orderly stop can take together.</summary>
+    [Experimental("APINTERNAL")]
+    public TimeSpan StopLimit => Stop.Limit;
+
+    internal NodeStop Stop { get; }
 
     internal SystemClient SystemClient => _client;
 
@@ -209,7 +213,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     /// <summary>An actor that passes each message to an entity and replies with its result, for Cluster Sharding or any other parent.</summary>
     /// <param name="id">Null for an actor that takes <see cref="ShardingEnvelope"/>s for all entities of the type.</param>
     public Props EntityProps<TEntity>(string? id)
-        where TEntity : Entity => Props.Create(() => new Machines.EntityActor<TEntity>(Entities, id)).WithDeploy(Deploy.Local);
+        where TEntity : Entity => Ordering.OrderedActor.PropsOf(Stop.Backlogs, new Machines.EntityLetters<TEntity>(Entities, id));
 
     /// <summary>Returns the typed client of a configured group: <c>physics.Machine(new Bank(), "bank")</c>. Its calls wait out overload and start-up.</summary>
     /// <inheritdoc cref="ActorPhysicsClient.Machine"/>
@@ -362,37 +366,4 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     internal GroupSetting SettingOf(string name) => Settings.Groups.FirstOrDefault(group => group.Name == name)
         ?? throw new PhysicsConfigurationException($"actorphysics.groups has no group '{name}'; it has: {string.Join(", ", Settings.Groups.Select(group => group.Name))}");
-
-    private async Task<Done> DrainCallsAsync()
-    {
-        // A member that was downed can store nothing, and its singletons must stop at once.
-        bool isDowned = CoordinatedShutdown.Get(_system).ShutdownReason is CoordinatedShutdown.ClusterDowningReason;
-        if (Started.IsCompletedSuccessfully && StorageFailure is null && !isDowned)
-        {
-            Task drain = AskCoreAsync<Task>((core, answer) => answer(core.DrainCallsAsync()), Nearby).Unwrap();
-            await Task.WhenAny(drain, _ended.Task).ConfigureAwait(false);
-        }
-
-        return Done.Instance;
-    }
-
-    private async Task<Done> HandOverAsync()
-    {
-        await (_archive?.FinishAsync() ?? Task.CompletedTask).ConfigureAwait(false);
-
-        // The actor may be gone already, when the system did not wait for this.
-        await Task.WhenAny(_actor.Ask<Done>(LeaveOffice.Instance, Settings.ShutdownTimeout), _ended.Task).ConfigureAwait(false);
-        return Done.Instance;
-    }
-
-    private async Task<Done> TakeFinalSnapshotsAsync()
-    {
-        if (Started.IsCompletedSuccessfully && StorageFailure is null && !_ended.Task.IsCompleted)
-        {
-            NodeCore core = await AskCoreAsync<NodeCore>((own, answer) => answer(own), Settings.Options.Snapshots.StopTimeout + Nearby).ConfigureAwait(false);
-            await FinalSnapshots.TakeAsync(core, work => _actor.Tell(new AskCore(_ => work()))).ConfigureAwait(false);
-        }
-
-        return Done.Instance;
-    }
 }

@@ -55,6 +55,7 @@ public static class ActorPhysicsBuilderExtensions
         // After a failure Akka.Hosting calls back again with the same builder, whose leftovers would cause another error.
         Lazy<AkkaConfigurationBuilder>? once = null;
         builder.Services.AddAkka(name, (akka, services) => _ = (once ??= new(() => Configure(akka, services))).Value);
+        builder.Services.AddHostedService<StopTimeout>();
         return builder;
 
         AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka, IServiceProvider services)

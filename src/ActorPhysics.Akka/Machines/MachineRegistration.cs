@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Clients;
+using ActorPhysics.Akka.Ordering;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Machines;
@@ -58,8 +59,9 @@ internal abstract class MachineRegistration
             (SystemClient client, GroupId group) = (physics.SystemClient, isSpace ? default : physics.SettingOf(name).Id);
             MachineKeys<TCommand, TQuery>? keys = isSpace ? MachineKeys<TCommand, TQuery>.Of(ActivatorUtilities.CreateInstance<TMachine>(services), name) : null;
             var codecs = (StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>?)Json ?? StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json;
-            var props = Props.Create(() => new MachineActor<TCommand, TResult, TQuery, TAnswer>(client, target, group, keys, codecs));
-            registry.Register<TMachine>(system.ActorOf(props.WithDeploy(Deploy.Local), $"actorphysics-machine-{Uri.EscapeDataString(name)}"));
+            var letters = new MachineLetters<TCommand, TResult, TQuery, TAnswer>(client, target, group, keys, codecs);
+            Props props = OrderedActor.PropsOf(physics.Stop.Backlogs, letters);
+            registry.Register<TMachine>(system.ActorOf(props, $"actorphysics-machine-{Uri.EscapeDataString(name)}"));
         }
     }
 }

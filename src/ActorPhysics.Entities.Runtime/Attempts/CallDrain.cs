@@ -20,6 +20,9 @@ internal sealed class CallDrain(NodeCore node, EntityRuntime runtime) : ITimerTa
     // Nodes that are stopped together get their signals within about this time.
     private static readonly TimeSpan SignalSpread = TimeSpan.FromSeconds(1);
 
+    // The host may stop its other services before the node hands over, and the new calls of its shards must not wait for that.
+    private static readonly TimeSpan HandOverPeriod = TimeSpan.FromSeconds(1);
+
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LeadershipHandover? _handover;
     private MonotonicTime _began;
@@ -47,7 +50,18 @@ internal sealed class CallDrain(NodeCore node, EntityRuntime runtime) : ITimerTa
         return _done.Task;
     }
 
-    public void TimerFired(TimerHandle timer, ulong tag) => Check();
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        if (_done.Task.IsCompleted)
+        {
+            HandOverIdleShards();
+            node.Loop.SetTimer(node.Loop.Now + HandOverPeriod, this, tag: 0);
+        }
+        else
+        {
+            Check();
+        }
+    }
 
     private void Check()
     {
@@ -69,6 +83,7 @@ internal sealed class CallDrain(NodeCore node, EntityRuntime runtime) : ITimerTa
         if (overtime >= TimeToStore || !(mustStay || needs.Contains(null) || _handover!.Pending > 0))
         {
             _done.SetResult();
+            node.Loop.SetTimer(node.Loop.Now + HandOverPeriod, this, tag: 0);
             return;
         }
 

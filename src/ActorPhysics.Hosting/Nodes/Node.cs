@@ -111,6 +111,11 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         }
     }
 
+    /// <summary>The first step of <see cref="StopAsync"/>, for a host that has other services to stop before the rest.</summary>
+    internal Task DrainCallsAsync() => _loop is { } loop && Volatile.Read(ref _stopping) == 0
+        ? Task.WhenAny(InvokeAsync(loop, Core.DrainCallsAsync).Unwrap(), Completion)
+        : Task.CompletedTask;
+
     /// <summary>Hands leadership over, snapshots the application's machines, says goodbye, flushes and ends. Safe to call more than once.</summary>
     public async Task StopAsync()
     {

@@ -11,7 +11,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>A node in a generic host: it starts and stops with the host, and stops the host when it has to give up.</summary>
 internal sealed class NodeHostedService(
     NodeOptions options, StateMachineRegistry machines, ILoggerFactory loggers, IHostApplicationLifetime lifetime, TimeProvider time,
-    IServiceProvider services, IDiskListener? disk = null) : BackgroundService
+    IServiceProvider services, IDiskListener? disk = null) : BackgroundService, IHostedLifecycleService
 {
     private readonly Node _node = new(options, machines, loggers, time, effects: null, disk, services);
 
@@ -33,6 +33,15 @@ internal sealed class NodeHostedService(
         await _node.StartAsync(cancellationToken).ConfigureAwait(false);
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
     }
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Running calls end before the host stops any service, because their functions may need those.</summary>
+    public Task StoppingAsync(CancellationToken cancellationToken) => _node.DrainCallsAsync();
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public override async Task StopAsync(CancellationToken cancellationToken)
     {

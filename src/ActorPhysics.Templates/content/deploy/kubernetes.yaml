@@ -33,7 +33,7 @@ spec:
       labels: { app: bank }
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 70  # includes preStop; a stop waits for calls (DrainSeconds), hands leadership over and takes snapshots
+      terminationGracePeriodSeconds: 150  # includes preStop; a stop waits for calls (DrainSeconds), hands leadership over and takes snapshots
       securityContext: { runAsNonRoot: true, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
       topologySpreadConstraints:  # if your machines have no zone label, remove this, or the pods stay Pending
         - topologyKey: topology.kubernetes.io/zone

@@ -116,6 +116,19 @@ public sealed class LongCallTests : IAsyncLifetime
         Assert.Equal(Ids.Length, _runs.Count);
     }
 
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task New_calls_begin_on_other_nodes_while_a_drained_node_waits_for_its_other_services()
+    {
+        await StartAsync(Host.Standalone, nodes: 3);
+        await LeadAsync(1);
+
+        await await _cluster.OnCoreAsync(1, core => core.DrainCallsAsync());
+        await BeginAsync("once", Ids);
+
+        Assert.DoesNotContain(_runs, run => run.Node == 1);
+    }
+
     [Theory]
     [InlineData("waits")]
     [InlineData("ignores its token")]
