@@ -33,6 +33,11 @@ internal static partial class TransferCsv
         string text = SpreadsheetText.Decode(file);
         string separator = Separators.MaxBy(candidate => Score([.. SpreadsheetText.Read(text, candidate).Take(SampleRows)]))!;
         SpreadsheetRow[] rows = [.. SpreadsheetText.Read(text, separator)];
+        if (rows is [])
+        {
+            throw new InvalidDataException("the file is empty");
+        }
+
         if (rows.FirstOrDefault(row => row.HasBadQuotes) is { } broken)
         {
             throw broken.Error("a quoted cell is not closed, or text follows its closing quote");

@@ -257,10 +257,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             return type.Save(id, unstarted, unstarted.Value, evenIfUnchanged: true)!;
         }
 
-        if (before.IsEmpty && !Repair.Converts && id.Trim().Length != id.Length)
+        if (before.IsEmpty && !Repair.Converts && (id.Trim().Length != id.Length || !id.IsNormalized()))
         {
             throw new RefusedException(
-                $"The id '{id}' begins or ends with a space, and is new. Correct it, or accept that with --convert.");
+                $"The id '{id}' is new, and begins or ends with a space, or has an accent as a character of its own. "
+                + "Correct it, or accept that with --convert.");
         }
 
         var state = new GivenState(type.StateCodec, Repair.HasForm ? Repair.Form : null);

@@ -30,6 +30,7 @@ public sealed class TransferCsvTests
     [InlineData("1,2,five,a\n1,2,3,b", "row 1: the amount 'five' is not a number")]
     [InlineData("1,2,92233720368547758.08,a", "row 1: the amount '92233720368547758.08' is too large")]
     [InlineData("1,2,3,\"a\n1,2,3,b\n", "row 1: a quoted cell is not closed")]
+    [InlineData("\n", "the file is empty")]
     [InlineData("1,2,3", "row 1: 'reference' is missing")]
     [InlineData("only some words", "row 1: 'to' is missing")]
     [InlineData("to,from,amount\n1,2,3", "row 1: the header needs exactly one column 'reference'")]

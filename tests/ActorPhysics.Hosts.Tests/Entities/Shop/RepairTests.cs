@@ -180,6 +180,7 @@ public sealed class RepairTests
             (",\"count\":2", "", "state.items[0].count is missing"),
             ("\"owner\"", "\"onwer\"", "has no member 'onwer', and the state lacks 'owner'"),
             ("\"a\"", "\"a \"", "begins or ends with a space"),
+            ("\"a\"", "\"a\u0308\"", "has an accent"),
             ("\"form\":0", "\"form\":0.0", "Its 'form' is 0.0"),
             (line, "// carts", "line 1: It is not valid JSON"),
             (line, $"[{line}]", "an array"),
