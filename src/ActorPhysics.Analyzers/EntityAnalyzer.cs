@@ -53,6 +53,11 @@ public sealed class EntityAnalyzer : DiagnosticAnalyzer
             findings.Guard("A transaction", call.Syntax.GetLocation(), () => CheckBody(RepeatedCode.OfTransaction(call, code), code, findings));
         }
 
+        foreach (IInvocationOperation call in code.CallsOf("Get"))
+        {
+            findings.Guard("An id", call.Syntax.GetLocation(), () => new FreshIdCheck(code, findings).Run(call));
+        }
+
         return findings;
     }
 
@@ -64,10 +69,12 @@ public sealed class EntityAnalyzer : DiagnosticAnalyzer
             var fields = new FieldCheck(code, findings);
             new HandlerNameCheck(entity, code, findings).Run();
             new HandlerSignatureCheck(entity, code, findings).Run();
+            new StateClassCheck(code, findings).Run(type);
             fields.CheckDeclarations(type);
             foreach (RepeatedCode handler in entity.Handlers.Select(method => RepeatedCode.OfHandler(type, method, code)))
             {
                 fields.CheckChanges(handler);
+                new LostUpdateCheck(findings).Run(handler);
                 CheckBody(handler, code, findings);
             }
         }

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace ActorPhysics.Analyzers;
 
-/// <summary>The diagnostics of state machines. All are suggestions, so that an upgrade of the package breaks no build.</summary>
+/// <summary>
+/// The diagnostics of state machines. They are errors, because these mistakes lose data or make replicas differ.
+/// </summary>
 internal static class Rules
 {
     private const string Page = "docs/engine/writing-a-machine.md#rules";
@@ -56,5 +58,5 @@ internal static class Rules
         [Failed, Clock, Random, Outside, HashOrder, MutableStatic, WriteInQuery, NotCaptured, NotRestored, SharedByFork, NotForked];
 
     private static DiagnosticDescriptor Rule(string id, string title, string message) =>
-        new(id, title, $"{message} ({Page}).", "ActorPhysics", DiagnosticSeverity.Info, isEnabledByDefault: true);
+        new(id, title, $"{message} ({Page}).", "ActorPhysics", DiagnosticSeverity.Error, isEnabledByDefault: true);
 }

@@ -23,12 +23,13 @@ public sealed class RobustnessTests
         "class M(int seed) : Base, ITransactional<string, object?, string, object?>"));
 
     [Fact]
-    public void Every_rule_is_a_suggestion_that_the_manual_explains()
+    public void Every_finding_is_an_error_that_the_manual_explains()
     {
         string page = File.ReadAllText(Path.Combine(Repository.Folder("docs"), "engine", "writing-a-machine.md"));
         Assert.All(new MachineAnalyzer().SupportedDiagnostics, rule =>
         {
-            Assert.Equal(DiagnosticSeverity.Info, rule.DefaultSeverity);
+            Assert.Equal(
+                rule.Id == "AP0000" ? DiagnosticSeverity.Info : DiagnosticSeverity.Error, rule.DefaultSeverity);
             Assert.Contains(rule.Id, page, StringComparison.Ordinal);
         });
     }

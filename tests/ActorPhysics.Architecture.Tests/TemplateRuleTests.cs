@@ -12,7 +12,7 @@ public sealed class TemplateRuleTests
     private static readonly string[] Harmless =
     [
         "TargetFramework", "Nullable", "ImplicitUsings", "DefaultItemExcludes", "ManagePackageVersionsCentrally", "RestoreAdditionalProjectSources",
-        "ActorPhysicsVersion", "ActorPhysicsWarnings", "ActorPhysicsEntityErrors", "ServerGarbageCollection", "PublishReadyToRun",
+        "ActorPhysicsVersion", "ServerGarbageCollection", "PublishReadyToRun",
         "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "System.Runtime.TieredCompilation.CallCountThreshold",
     ];
 

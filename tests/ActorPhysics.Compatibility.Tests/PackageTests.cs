@@ -120,9 +120,10 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     }
 
     [Theory]
-    [InlineData("ActorPhysics.Akka", "-p:ActorPhysicsWarnings=true", "")]
-    [InlineData("ActorPhysics.Hosting", "-p:ActorPhysicsWarnings=false", "dotnet_analyzer_diagnostic.category-ActorPhysics.severity = warning")]
-    public async Task The_analyzer_reaches_an_application_and_warns_only_if_asked(string package, string property, string line)
+    [InlineData("ActorPhysics.Akka")]
+    [InlineData("ActorPhysics.Hosting")]
+    public async Task A_mistake_in_a_machine_breaks_the_build_unless_the_application_lowers_that_category(
+        string package)
     {
         Application application = await feed.RestoreAsync([package]);
         await application.WriteAsync("Program.cs", """
@@ -139,14 +140,16 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
             """);
 
         await application.WriteAsync(".editorconfig", "[*.cs]\ndotnet_analyzer_diagnostic.severity = warning");
-        Assert.Empty(await application.CompileAsync("-p:AnalysisLevel=latest-all"));
+        Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => application.CompileAsync());
+        Assert.Contains("error AP0001", failure.Message, StringComparison.Ordinal);
 
-        await application.WriteAsync(".editorconfig", $"[*.cs]\n{line}");
-        Assert.Contains("warning AP0001", Assert.Single(await application.CompileAsync(property)), StringComparison.Ordinal);
+        await application.WriteAsync(
+            ".editorconfig", "[*.cs]\ndotnet_analyzer_diagnostic.category-ActorPhysics.severity = warning");
+        Assert.Contains("warning AP0001", Assert.Single(await application.CompileAsync()), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_mistake_in_an_entity_breaks_only_a_build_that_asks_for_it()
+    public async Task A_mistake_in_an_entity_breaks_the_build()
     {
         Application application = await feed.RestoreAsync(["ActorPhysics.Akka"]);
         await application.WriteAsync("Program.cs", """
@@ -159,11 +162,7 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
             }
             """);
 
-        await application.WriteAsync(".editorconfig", "[*.cs]\ndotnet_analyzer_diagnostic.severity = warning");
-        Assert.Empty(await application.CompileAsync("-p:ActorPhysicsWarnings=true"));
-
-        await application.WriteAsync(".editorconfig", "");
-        Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => application.CompileAsync("-p:ActorPhysicsEntityErrors=true"));
+        Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => application.CompileAsync());
         Assert.Contains("error AP0103", failure.Message, StringComparison.Ordinal);
     }
 

@@ -3,8 +3,7 @@ using System.Collections.Immutable;
 namespace ActorPhysics.Analyzers.Entities;
 
 /// <summary>
-/// The diagnostics of entities. They are suggestions in a category of their own, so that an upgrade breaks no build, even if that has raised the
-/// <see cref="Rules"/> of state machines.
+/// The diagnostics of entities. They are errors, because most of these mistakes lose data without a sign.
 /// </summary>
 internal static class EntityRules
 {
@@ -42,9 +41,26 @@ internal static class EntityRules
         "AP0108", "A step of a process cannot work",
         "{0}. {1}");
 
+    public static readonly DiagnosticDescriptor FreshId = Rule(
+        "AP0109", "Each repeat of a request creates another entity",
+        "A repeat draws another Guid, and so creates a second entity. {0}");
+
+    public static readonly DiagnosticDescriptor LostUpdate = Rule(
+        "AP0110", "An await lies between the read and the write of a value",
+        "{0} reads '{1}' before the await, and so overwrites what its other tasks add meanwhile. Await into a "
+            + "variable first");
+
+    public static readonly DiagnosticDescriptor BadState = Rule(
+        "AP0111", "A member of a state loses data",
+        "{0}. {1}");
+
     public static ImmutableArray<DiagnosticDescriptor> All =>
-        [Rules.Failed, NoHandler, BadHandler, Unhandled, Unanswered, Forgotten, SideEffect, NotAwaited, BadStep];
+    [
+        Rules.Failed, NoHandler, BadHandler, Unhandled, Unanswered, Forgotten, SideEffect, NotAwaited, BadStep,
+        FreshId, LostUpdate, BadState,
+    ];
 
     private static DiagnosticDescriptor Rule(string id, string title, string message) =>
-        new(id, title, $"{message} ({Page}).", "ActorPhysicsEntities", DiagnosticSeverity.Info, isEnabledByDefault: true);
+        new(id, title, $"{message} ({Page}).", "ActorPhysicsEntities", DiagnosticSeverity.Error,
+            isEnabledByDefault: true);
 }

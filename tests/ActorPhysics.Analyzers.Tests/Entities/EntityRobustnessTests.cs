@@ -17,15 +17,21 @@ public sealed class EntityRobustnessTests
         + """
         class S : ActorPhysics.Entities.Processes.ProcessState;
         class P : ActorPhysics.Entities.Processes.Process<S> { void Handle(Go go) => Call("a", new Charge(1), then: End); }
+        class Tags { public SortedSet<string> All = []; }
+        class Tagged : Entity<Tags>
+        { Task Handle(Data d) => Task.WhenAll(d.Items.Select(async _ => d.Count += await Task.FromResult(1))); }
+        class Shop(EntityClient entities) : Microsoft.AspNetCore.Mvc.ControllerBase
+        { object Open() => entities.Get<Stock>($"{Guid.NewGuid()}"); }
         """;
 
     [Fact]
-    public void Every_rule_is_a_suggestion_outside_the_category_of_machines_that_the_manual_explains()
+    public void Every_finding_is_an_error_outside_the_category_of_machines_that_the_manual_explains()
     {
         string page = File.ReadAllText(Path.Combine(Repository.Folder("docs"), "guide", "entities-analyzer.md"));
         Assert.All(new EntityAnalyzer().SupportedDiagnostics, rule =>
         {
-            Assert.Equal(DiagnosticSeverity.Info, rule.DefaultSeverity);
+            Assert.Equal(
+                rule.Id == "AP0000" ? DiagnosticSeverity.Info : DiagnosticSeverity.Error, rule.DefaultSeverity);
             Assert.Equal(rule.Id == "AP0000" ? "ActorPhysicsInternal" : "ActorPhysicsEntities", rule.Category);
             Assert.Contains(rule.Id, page, StringComparison.Ordinal);
         });
