@@ -34,7 +34,8 @@ public sealed record DestinationPolicy
     public long? MaxBacklog { get; init; }
 
     /// <summary>
-    /// Set it if a proxy or service mesh on the way may repeat a request. A refusal is then certain only if it speaks for earlier copies too.
+    /// Whether a proxy or service mesh on the way may repeat a request, as is assumed by default. A refusal is then
+    /// certain only if it speaks for earlier copies too.
     /// </summary>
     public bool? ProxyRetries { get; init; }
 

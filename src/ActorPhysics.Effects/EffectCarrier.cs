@@ -94,7 +94,7 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         }
 
         return history.HasMisledDeliverer && result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false }
-            ? HttpAnswers.DoubtRefusal(result)
+            ? result.WithDoubt()
             : result;
     }
 

@@ -58,6 +58,7 @@ public static class HttpAnswers
             bool isFinal = delivery.FinalStatuses?.Contains((int)response.StatusCode) == true;
             result = FailureOf(response, ReasonOf(response, requested, detail), problem, isFinal);
             result = WithEarlierAttempts(result, response, problem, delivery) with { RetryAfter = RetryAfterOf(response), Answer = body };
+            result = compression is null && detail.Length > 0 ? result.Quoting($": {Shorten(detail)}") : result;
         }
 
         return maxAnswerBytes == 0
@@ -71,14 +72,16 @@ public static class HttpAnswers
     /// <summary>Whether the status says that the request was carried out. A 302 or 303 often follows finished work.</summary>
     internal static bool Accepts(int status) => status is (>= 200 and < 300) or 302 or 303;
 
-    internal static DeliveryResult DoubtRefusal(DeliveryResult refusal) =>
-        DeliveryResult.InDoubt($"{refusal.Reason} (an earlier attempt may have been carried out)") with
-        {
-            Status = refusal.Status,
-            Answer = refusal.Answer,
-        };
+    /// <summary>A query, a fragment or a user's name may hold a secret, and the text goes into logs.</summary>
+    internal static string RedirectTo(Uri? target)
+    {
+        string place = target is { IsAbsoluteUri: true }
+            ? target.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped)
+            : "another address";
+        return $"redirected to {place} (configure the service's final URL)";
+    }
 
-    internal static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
+    private static string Shorten(string detail) => detail[..Math.Min(detail.Length, MaxDetailCharacters)];
 
     private static async Task<ReadOnlyMemory<byte>> ReadStartAsync(HttpContent content, int maxBytes, CancellationToken cancellation)
     {
@@ -130,7 +133,7 @@ public static class HttpAnswers
             detail = RedirectTo(Uri.TryCreate(requested, location, out Uri? target) ? target : location);
         }
 
-        return $"{status} {response.ReasonPhrase}: {detail[..Math.Min(detail.Length, MaxDetailCharacters)]}";
+        return $"{status} {response.ReasonPhrase}: {Shorten(detail)}";
     }
 
     private static DeliveryResult FailureOf(HttpResponseMessage response, string reason, EntityProblem? problem, bool isFinal)
@@ -179,7 +182,9 @@ public static class HttpAnswers
             || Array.Exists(MarksOfStoredAnswers, name => IsSet(response, name));
         bool isEarlierUnknown = history.HasUnsettled || !delivery.KnowsAllCopies;
         bool speaksForEarlier = speaksForKey && !history.HasSeveralKeys;
-        return isRefused && (history.WasAccepted || (isEarlierUnknown && !speaksForEarlier)) ? DoubtRefusal(result) : result;
+        return isRefused && (history.WasAccepted || (isEarlierUnknown && !speaksForEarlier))
+            ? result.WithDoubt()
+            : result;
     }
 
     /// <summary>Envoy can be told to count its attempts in the response.</summary>

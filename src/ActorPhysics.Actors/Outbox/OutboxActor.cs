@@ -167,7 +167,8 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
             // A group with too many dead letters takes no more.
             if (_replica.Outbox.Dead.TryGetValue(id, out DeadEffect? dead))
             {
-                _host.Failures?.ReportGivenUp(OwedQueues.Of(dead.Effect), $"{id} after {dead.Attempts} attempt(s): {dead.Reason}");
+                _host.Failures?.ReportGivenUp(
+                    OwedQueues.Of(dead.Effect), $"{id} after {dead.Attempts} attempt(s)", dead.Reason);
             }
         }
     }

@@ -10,5 +10,5 @@ internal interface IFailureLog
     void Report(string subject, string kind, string detail, Exception? fault);
 
     /// <summary>An item became a dead letter.</summary>
-    void ReportGivenUp(string queue, string detail);
+    void ReportGivenUp(string queue, string item, string reason);
 }

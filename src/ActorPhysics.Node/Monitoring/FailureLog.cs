@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Protocol.Outbox;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Monitoring;
@@ -24,7 +25,13 @@ internal sealed partial class FailureLog(IEventLoop loop, ILogger logger) : IFai
     public void Report(string subject, string kind, string detail, Exception? fault) =>
         Add(new Topic(subject, kind, IsGivenUp: false), detail, fault);
 
-    public void ReportGivenUp(string queue, string detail) => Add(new Topic(queue, Kind: "", IsGivenUp: true), detail, fault: null);
+    /// <summary>
+    /// The reason of a call may quote the other system, so it stays in the dead letter, which an erasure reaches.
+    /// </summary>
+    public void ReportGivenUp(string queue, string item, string reason) =>
+        Add(
+            new Topic(queue, Kind: "", IsGivenUp: true), OwedQueues.IsOfEntities(queue) ? $"{item}: {reason}" : item,
+            fault: null);
 
     private void Add(Topic topic, string detail, Exception? fault)
     {

@@ -96,7 +96,7 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
         // The deliverer's task inherits the span as its current one, and HttpClient passes that on as a traceparent header.
         carrier.Carry(delivery, result =>
         {
-            Telemetry.StopDetached(span, result.Outcome == DeliveryOutcome.Delivered ? null : result.Reason);
+            Telemetry.StopDetached(span, result.Outcome == DeliveryOutcome.Delivered ? null : result.ReasonForLog);
             ended(result);
         });
         Activity.Current = null;

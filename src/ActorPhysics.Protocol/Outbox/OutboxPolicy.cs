@@ -41,7 +41,7 @@ public sealed record OutboxPolicy
     internal long MostBacklog { get; init; } = 1_000_000;
 
     /// <summary>Whether a proxy on the way may send a request more than once.</summary>
-    internal bool ProxyRetries { get; init; }
+    internal bool ProxyRetries { get; init; } = true;
 
     /// <summary>Whether attempts go on after a restore or a forced recovery, without an operator's release.</summary>
     internal bool SendsAfterRewind { get; init; }
@@ -97,6 +97,27 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
 
     /// <summary>Whether this is a result of <see cref="InDoubt"/>.</summary>
     public bool IsInDoubt { get; private init; }
+
+    /// <summary>
+    /// The reason without what the receiver has written, because no erasure reaches logs and traces.
+    /// </summary>
+    internal string ReasonForLog => Quote is null ? Reason : Reason.Replace(Quote, "", StringComparison.Ordinal);
+
+    private string? Quote { get; init; }
+
+    /// <summary>Says which part of the reason the receiver has written.</summary>
+    [Experimental("APINTERNAL")]
+    public DeliveryResult Quoting(string quote) => this with { Quote = quote };
+
+    /// <summary>The same refusal, of which an earlier attempt may have been carried out.</summary>
+    [Experimental("APINTERNAL")]
+    public DeliveryResult WithDoubt() =>
+        InDoubt($"{Reason} (an earlier attempt may have been carried out)") with
+        {
+            Status = Status,
+            Answer = Answer,
+            Quote = Quote,
+        };
 
     /// <summary>The effect is not given up after this failure, whatever the number of attempts: an entity has yet to get its answer.</summary>
     internal bool MustRetry { get; init; }

@@ -33,11 +33,11 @@ public sealed class FailureLogTests
     [Fact]
     public void After_a_quiet_minute_a_dead_letter_is_logged_at_once_again()
     {
-        Log.ReportGivenUp("cards", "first");
-        Log.ReportGivenUp("cards", "second");
+        Log.ReportGivenUp("cards", "first", "failed");
+        Log.ReportGivenUp("cards", "second", "failed");
         _loop.Advance(FailureLog.Interval);
         _loop.Advance(FailureLog.Interval);
-        Log.ReportGivenUp("cards", "third");
+        Log.ReportGivenUp("cards", "third", "failed");
 
         Assert.Equal(["An item", "1 more ", "An item"], Lines.Select(line => line[..7]));
     }
