@@ -132,6 +132,7 @@
     - href: design/handlers.md
     - href: design/call-path.md
     - href: design/local-reads.md
+    - href: design/automatic-keys.md
     - href: design/http-keys.md
     - href: design/tenants.md
     - href: design/stored-form.md

@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Testing.InMemory;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities.Events;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -29,7 +30,7 @@ public static class InMemoryExtensions
                 services.LastOrDefault(service => service.ServiceType == typeof(AkkaConfigurationBuilder))?.ImplementationFactory
                 ?? throw new InvalidOperationException(
                     "Call UseActorPhysicsInMemory after AddAkka. If the application has a Startup class, call it in ConfigureTestServices.");
-            services.AddSingleton<InMemoryNode>();
+            services.AddSingleton<InMemoryNode>().AddSingleton<IProjectionGuard, RealSystems>();
             services.RemoveAll<AkkaConfigurationBuilder>().AddSingleton(provider =>
                 provider.GetRequiredService<InMemoryNode>().Configure(() => (AkkaConfigurationBuilder)configure(provider)));
         }
@@ -65,6 +66,14 @@ public static class InMemoryExtensions
         configure(standIns);
         return services.AddSingleton(new StandIns(standIns));
     }
+
+    /// <summary>
+    /// Lets the node of <see cref="UseActorPhysicsInMemory"/> call these destinations of the application, and run
+    /// these SQL projections on their databases. Any other fails the test, unless it has a stand-in.
+    /// </summary>
+    public static IServiceCollection AllowRealSystems(
+        this IServiceCollection services, params IEnumerable<string> names) =>
+        services.AddSingleton(new AllowedSystems([.. names]));
 
     /// <summary>
     /// Says for how long, in real time, a call's function must wait without running any code before <see cref="AdvanceTimeAsync"/> goes on past it.

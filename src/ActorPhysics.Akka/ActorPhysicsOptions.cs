@@ -183,6 +183,10 @@ public sealed class ActorPhysicsOptions
         return ConfigureMachines((machines, _) => machines.AddEntity<TEntity>(name));
     }
 
+    /// <inheritdoc cref="EntityRegistration.AddRemovedEntity"/>
+    public ActorPhysicsOptions AddRemovedEntity(string name) =>
+        ConfigureMachines((machines, _) => machines.AddRemovedEntity(name));
+
     /// <inheritdoc cref="EntityRegistration.AddSchedule{TEntity}"/>
     public ActorPhysicsOptions AddSchedule<TEntity>(
         string name, string cron, string timeZone, Func<DateTimeOffset, (string Id, object Message)> message, bool catchUp = false)

@@ -2,8 +2,10 @@ using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Http.Idempotency;
 using Akka.Configuration;
 using Akka.Hosting;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -41,6 +43,7 @@ public static class ActorPhysicsBuilderExtensions
         builder.Services.AddHealthChecks();
         builder.Services.AddActorPhysicsMonitoring();
         builder.Services.AddEntityClient();
+        builder.Services.AddSingleton<IStartupFilter, KeyStartupFilter>();
         builder.Services.AddSingleton<OpenRoutes>();
         AddStrictRequests(builder.Services);
         if (builder is WebApplicationBuilder web)

@@ -50,7 +50,7 @@ public static partial class EntityHttpExtensions
     public static Guid RepeatableId(this HttpContext http, string name = "")
     {
         ArgumentNullException.ThrowIfNull(name);
-        return RepeatableIds.Of(http, name);
+        return RepeatableIds.Of(http).Draw(http, name);
     }
 
     /// <summary>Serves <see cref="EntityStates{TState}.WatchAsync"/> as server-sent events, resumed by <c>Last-Event-ID</c>.</summary>
@@ -74,6 +74,7 @@ public static partial class EntityHttpExtensions
 
     /// <summary>
     /// Turns each <see cref="RequestException"/> into problem details (RFC 9457). What is not the caller's fault is logged, and not shown.
+    /// It gives each call and transaction the request's <c>Idempotency-Key</c>.
     /// It also refuses the requests that an overloaded route cannot begin within <see cref="EntityHttpOptions.WaitBudget"/>.
     /// </summary>
     public static IApplicationBuilder UseEntityProblemDetails(this IApplicationBuilder app)
@@ -86,7 +87,7 @@ public static partial class EntityHttpExtensions
             app.Use(next => new AdmissionMiddleware(next, options.WaitBudget, TimeProvider.System).InvokeAsync);
         }
 
-        return app.Use(ExplainFailuresAsync);
+        return app.Use(ExplainFailuresAsync).Use(RequestScope.InvokeAsync);
     }
 
     private static async Task ExplainFailuresAsync(HttpContext http, RequestDelegate next)

@@ -1,4 +1,5 @@
 using ActorPhysics.Entities;
+using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
@@ -11,6 +12,8 @@ namespace ActorPhysics.Http;
 internal sealed class EventStream(HttpContext http) : IDisposable
 {
     private const int ReconnectMs = 1000;
+
+    private static readonly TimeSpan LongestTimer = TimeSpan.FromDays(30);
 
     private readonly EntityHttpOptions _options = http.RequestServices.GetService<IOptions<EntityHttpOptions>>()?.Value ?? new EntityHttpOptions();
 
@@ -27,6 +30,7 @@ internal sealed class EventStream(HttpContext http) : IDisposable
     /// <param name="beforeComment">May write events when the stream has been quiet for a while.</param>
     public async Task CopyAsync<T>(string? firstEvent, IAsyncEnumerable<T> source, Func<T, Task> write, Func<Task>? beforeComment = null)
     {
+        using CancellationTokenSource? expiry = EndWithSignIn();
         IAsyncEnumerator<T> items = source.GetAsyncEnumerator(Ending);
         Task<bool> next = Task.FromResult(false);
         try
@@ -62,6 +66,38 @@ internal sealed class EventStream(HttpContext http) : IDisposable
     public Task RenewIdAsync(string id) => SendAsync($"id: {id}\n\n");
 
     public void Dispose() => _ending.Dispose();
+
+    /// <summary>
+    /// The client's next connection is then authorized anew. Returns null if the sign-in does not expire.
+    /// </summary>
+    private CancellationTokenSource? EndWithSignIn()
+    {
+        AuthenticateResult? signIn = http.Features.Get<IAuthenticateResultFeature>()?.AuthenticateResult;
+        if (signIn?.Properties?.ExpiresUtc is not { } expiry)
+        {
+            return null;
+        }
+
+        // A token is accepted for some minutes after its expiry, during which the client would reconnect every second.
+        TimeProvider clock = http.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
+        TimeSpan left = TimeSpan.FromMinutes(
+            Math.Clamp((expiry - clock.GetUtcNow()).TotalMinutes, 0.1, LongestTimer.TotalMinutes));
+        var expired = new CancellationTokenSource(left, clock);
+        expired.Token.Register(End);
+        return expired;
+    }
+
+    private void End()
+    {
+        try
+        {
+            _ = _ending.CancelAsync();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The stream has ended in this very moment.
+        }
+    }
 
     private Task BeginAsync(string? name, string? id)
     {

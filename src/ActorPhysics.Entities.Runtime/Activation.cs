@@ -137,6 +137,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             RepeatCheck.Mark(Runtime, _calls[i], outcome.Reply, batch.MachineVersion);
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
+            outcome.Reply.LeavesKeyFree = batch.MachineVersion >= EntityRequests.SafeDefaultsVersion
+                && _calls[i].LeavesKeyFree(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
             outcome.Settles = batch.ItemSettledBy(i);
             mustStore |= outcome.Reply is not null;
@@ -277,6 +279,11 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             else if (FirstRaise.IsAwaitedBy(replica))
             {
                 _timeout = shard.Loop.SetTimer(shard.Loop.Now + FirstRaise.Pause, this, tag: 0);
+                return;
+            }
+            else if (NameCheck.IsPending(shard, key, out Task check))
+            {
+                NameCheck.ContinueAfter(check, shard, OnCaughtUp);
                 return;
             }
             else if (_calls[0].Call.Load is { Transaction: not 0 } && AwaitsImport(replica))

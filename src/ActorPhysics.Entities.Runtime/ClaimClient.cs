@@ -8,7 +8,10 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Makes a leader's requests for unique values. Clients of other nodes wait for them, so they do without the thread pool.</summary>
+/// <summary>
+/// Makes a leader's requests for unique values and stored names. Clients of other nodes wait for them, so they do
+/// without the thread pool.
+/// </summary>
 internal sealed class ClaimClient(NodeCore node, EntityCaller ordinary, ShardReaders readers)
 {
     private readonly Lazy<(OffPoolClient, EntityCaller)> _own = new(() =>
@@ -27,7 +30,7 @@ internal sealed class ClaimClient(NodeCore node, EntityCaller ordinary, ShardRea
     public Task<TransactionOutcome> CommitAsync(List<TransactionStep> steps, TimeSpan timeout) =>
         RunAsync(caller => caller.Transactions.ExecuteAsync(steps, timeout, CancellationToken.None));
 
-    private Task<T> RunAsync<T>(Func<EntityCaller, Task<T>> requests)
+    public Task<T> RunAsync<T>(Func<EntityCaller, Task<T>> requests)
     {
         if (!node.Clock.IsRealTime)
         {

@@ -11,6 +11,7 @@ using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Loops;
@@ -54,6 +55,8 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         caller.Local = Readers.For(caller);
         Claims = new ClaimClient(node, caller, Readers);
         Crashes = client.Crashes;
+        Names = client.Names;
+        Names.Run = Claims.RunAsync;
         _consumers = new ConsumerReports(caller);
         _absent = new AbsentConsumers(node, this, _consumers);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
@@ -84,6 +87,8 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
     public EntityCaller Caller { get; }
     public ClaimClient Claims { get; }
     public CrashGuard Crashes { get; }
+
+    public StoredNames Names { get; }
     public EntityDeliverer Deliverer { get; }
     public AttemptRunner Attempts { get; }
     public CallDrain Drain { get; }
@@ -115,6 +120,13 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
 
         scheduler.OnReplicaMoved();
         Readers.Update(replica.Group);
+
+        // So the first caller does not wait for it, and a rolling deployment of a renamed type stops at its first
+        // node.
+        if (replica.HasCaughtUp)
+        {
+            _ = Names.Check();
+        }
     }
 
     public void TimerFired(TimerHandle timer, ulong tag)
@@ -138,7 +150,11 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         _node.Id,
         _node.Clock.WallTime);
 
-    public byte[] EncodeSchemas() => EntityRequests.Encode(new Schemas { Rows = { Types.All.Select(type => type.Schema) } });
+    public byte[] EncodeSchemas() => EntityRequests.Encode(new Schemas
+    {
+        Rows = { Types.All.Select(type => type.Schema) },
+        Rules = Services.Entities!.Rules.Describe(),
+    });
 
     public byte[] EncodeActivity()
     {
@@ -158,7 +174,9 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
     }
 
     public IEnumerable<NodeProblem> FindStalls(bool showsData) =>
-        _consumers.FindProblems(showsData).Concat(_absent.Problems).Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData));
+        _consumers.FindProblems(showsData).Concat(_absent.Problems)
+            .Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData))
+            .Concat(Names.Refusals.Select(refusal => new NodeProblem(refusal, BlocksReadiness: true)));
 
     /// <summary>Random, so that no version comes back after a deletion or a restore. Callable on any loop.</summary>
     public ulong NewVersion()

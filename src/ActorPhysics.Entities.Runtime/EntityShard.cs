@@ -61,7 +61,9 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
             return null;
         }
 
-        if (call.Load is { RunsOnNodes: false } && group.Node.Options.Entities.HandlersOnNodesOnly)
+        // A client of release 0.6.0 would run the handlers without the tenants' filter.
+        if (call.Load is { RunsOnNodes: false }
+            && (group.Node.Options.Entities.HandlersOnNodesOnly || runtime.Caller.Tenants.KeepsApart))
         {
             return new RequestRefusal(ResponseOutcome.Refused, EntityCopy.HandlersMustRunOnNodes);
         }

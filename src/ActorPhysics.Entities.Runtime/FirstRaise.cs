@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Entities.Runtime;
 
@@ -26,8 +27,8 @@ internal static class FirstRaise
             return true;
         }
 
-        bool isEmpty = leader.ReadState(
-            static state => ((EntityMachine)state.Machine).Tables.Catalog.Rows.All(type => type.Entities == 0));
+        bool isEmpty = leader.ReadState(static state => ((EntityMachine)state.Machine).Tables.Catalog.Rows
+            .All(type => type.Entities == 0 || EntityRequests.IsInternal(type.Name.Span)));
         if (!isEmpty || !leader.Engine.Admission.TryRaiseFirstVersion())
         {
             return false;

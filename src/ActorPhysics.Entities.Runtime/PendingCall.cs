@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Protos.Entities;
@@ -65,8 +66,16 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// <summary>Whether a timer or message leaves its lane with this reply, without being given up.</summary>
     public bool IsDeliveredBy(CallReply reply) => reply.Kind == ReplyKind.Done || (reply.Kind == ReplyKind.Refused && IsQuestion);
 
+    /// <summary>
+    /// Whether the outcome has changed nothing under an automatic key, so that a repeat runs the handler again.
+    /// </summary>
+    public bool LeavesKeyFree(Outcome outcome) =>
+        HasKey && AutomaticReceipts.LeavesKeyFree(Origin.Receipt.Span, outcome.Reply.Kind == ReplyKind.Refused)
+            && !outcome.HasEffect();
+
     /// <summary>Whether the machine must store the outcome. Otherwise a linearizable read confirms the state that it rests on.</summary>
     public bool MustStore(Outcome outcome) => IsDelivery
         ? outcome.Reply.Kind == ReplyKind.Done || (outcome.Reply.Kind == ReplyKind.Refused && (IsQuestion || outcome.Sends.Count > 0))
-        : call.MustRecord || outcome.HasEffect() || (!Origin.Receipt.IsEmpty && outcome.Reply.Kind != ReplyKind.Failed);
+        : call.MustRecord || outcome.HasEffect()
+            || (HasKey && outcome.Reply.Kind != ReplyKind.Failed && !LeavesKeyFree(outcome));
 }

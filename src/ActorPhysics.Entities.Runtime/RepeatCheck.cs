@@ -68,7 +68,11 @@ internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply
         EntityType type = Admit();
         using RequestValues.Scope values = Message.Context.Enter();
         object request = type.HandlerNamed(Message.Name).Decode(Message);
-        var invocation = new EntityInvocation(type.Name, type.IdOf(Pending.Call.Key), request, IsFromClient: true) { IsRepeat = true };
+        var invocation = new EntityInvocation(type.Name, type.IdOf(Pending.Call.Key), request, IsFromClient: true)
+        {
+            IsRepeat = true,
+            IsSharedByTenants = type.Rules.IsSharedByTenants,
+        };
         AsyncServiceScope scope = Runtime.Services.CreateAsyncScope();
         await using (scope.ConfigureAwait(true))
         {

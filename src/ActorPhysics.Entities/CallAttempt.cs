@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Services;
@@ -81,8 +82,12 @@ public sealed class CallAttempt
 
     /// <summary>Returns what this attempt or an earlier one has saved last, or <c>default</c> if none has.</summary>
     /// <exception cref="EntityException">The checkpoint cannot be read as this type.</exception>
-    public T? ReadCheckpoint<T>() =>
-        _checkpoint is { IsEmpty: false } stored ? (T?)ValueCodec.Of(typeof(T), JsonRole.Reply).Decode(stored.Span) : default;
+    public T? ReadCheckpoint<T>()
+    {
+        ByteString stored = _checkpoint;
+        KeyScope.Current?.Checkpoint = stored;
+        return stored.IsEmpty ? default : (T?)ValueCodec.Of(typeof(T), JsonRole.Reply).Decode(stored.Span);
+    }
 
     /// <summary>Stores a value of up to 16 KiB for later attempts at this call, and returns once it is committed.</summary>
     /// <exception cref="EntityException">The value is too large or cannot be stored. The former checkpoint stays.</exception>
@@ -103,5 +108,6 @@ public sealed class CallAttempt
         }
 
         _checkpoint = stored;
+        KeyScope.Current?.Checkpoint = stored;
     }
 }

@@ -7,6 +7,8 @@ using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Keys;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -18,16 +20,22 @@ public sealed class EntityClient
 {
     /// <summary>Creates a client in a process that is no node. Keep it as long as the connection.</summary>
     /// <param name="register">Calls <see cref="EntityRegistration.AddEntity{TEntity}"/> as the nodes do.</param>
-    /// <param name="services">For the constructors of entities, whose handlers run here in a transaction.</param>
+    /// <param name="services">Where each <see cref="IEntityReadFilter"/> is registered. All handlers run on the
+    /// nodes.</param>
     public EntityClient(ActorPhysicsClient client, Action<StateMachineRegistry> register, IServiceProvider? services = null)
         : this(client ?? throw new ArgumentNullException(nameof(client)), EntityTypes.RegisteredBy(register), services)
     {
     }
 
-    internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services, bool isOfNode = false)
+    internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services,
+        bool isOfNode = false, bool hasNodeCode = false)
     {
         TenantRule tenants = services?.GetService(typeof(TenantRule)) as TenantRule ?? TenantRule.ByConvention;
-        Caller = new EntityCaller(client) { IsOfNode = isOfNode, SaysRunsOnNodes = types.HasOnlyContracts, Tenants = tenants };
+        Caller = new EntityCaller(client) { IsOfNode = isOfNode, Tenants = tenants };
+        HasNodeCode = isOfNode || hasNodeCode;
+        CreatedAt = (services?.GetService(typeof(TimeProvider)) as TimeProvider ?? client.Options.Clock).GetUtcNow();
+        Names = new StoredNames(Caller, types);
+        Rules = new NodeRules(this);
         ConsumerGauges.Watch(Caller, Caller.Consumers.Read);
         Types = types;
         Services = new HandlerServices(services, client.Options.Clock)
@@ -42,6 +50,19 @@ public sealed class EntityClient
     internal EntityCaller Caller { get; }
     internal EntityTypes Types { get; }
     internal HandlerServices Services { get; }
+
+    /// <summary>
+    /// Whether this process runs the nodes' build. Any other may be outdated, so it runs no handler and asks for the
+    /// rules.
+    /// </summary>
+    internal bool HasNodeCode { get; }
+
+    /// <summary>Stands for the start of the process, by the application's clock.</summary>
+    internal DateTimeOffset CreatedAt { get; }
+
+    internal StoredNames Names { get; }
+
+    internal NodeRules Rules { get; }
     internal CrashGuard Crashes { get; init; } = new();
     internal TimeSpan Timeout { get => Caller.AllowBreakpoints(field); private set; }
 
@@ -50,6 +71,13 @@ public sealed class EntityClient
 
     /// <summary>Null in a view that sees all entities.</summary>
     internal ReadFilters? ReadFilters { get; private set; }
+
+    /// <summary>
+    /// The work whose key a call or transaction gets if it has none of its own; null if there is none.
+    /// </summary>
+    internal KeyScope? KeyScope => UsesAutomaticKeys ? KeyScope.Current : null;
+
+    private bool UsesAutomaticKeys { get; set; } = true;
 
     /// <summary>
     /// Creates a client that needs only the classes of requests, replies, states and events. It names entity types by strings, and all handlers
@@ -65,11 +93,24 @@ public sealed class EntityClient
         return new EntityClient(client, new EntityTypes { HasOnlyContracts = true }, services);
     }
 
-    /// <summary>Returns a view of this client whose reads pass no <see cref="IEntityReadFilter"/>, for work that belongs to no tenant.</summary>
+    /// <summary>
+    /// Returns a view of this client whose reads see all tenants, and pass no <see cref="IEntityReadFilter"/>.
+    /// </summary>
     public EntityClient WithoutReadFilters()
     {
         var view = (EntityClient)MemberwiseClone();
         view.ReadFilters = null;
+        return view;
+    }
+
+    /// <summary>
+    /// Returns a view of this client whose calls and transactions take effect in each repeat of an HTTP request, an
+    /// event or a call. Use it to count attempts, or for changes that a failed run undoes.
+    /// </summary>
+    public EntityClient WithoutAutomaticKeys()
+    {
+        var view = (EntityClient)MemberwiseClone();
+        view.UsesAutomaticKeys = false;
         return view;
     }
 
@@ -138,16 +179,20 @@ public sealed class EntityClient
             .Where(group => group.Group == frontier.Group && group.Configuration?.Epoch == frontier.ConfigEpoch)
             .MaxBy(group => (group.IsConfigurationCommitted, group.LeaderEpoch))?.Configuration;
 
-    /// <summary>A read of a misspelt type would find nothing. So a client without entity code asks a node about each name, once.</summary>
-    /// <exception cref="EntityException">That node has no such type.</exception>
-    internal async ValueTask RequireKnownAsync(EntityType type, CancellationToken cancellation)
+    /// <summary>
+    /// A read of a misspelt or renamed type would find nothing. Returns the type's rules, or null if the nodes have
+    /// none.
+    /// </summary>
+    /// <exception cref="EntityException">The nodes have no such type, or refuse it.</exception>
+    internal async ValueTask<TypeRules?> RequireKnownAsync(EntityType type, CancellationToken cancellation)
     {
-        if (type is { HasCode: false, IsKnownToNodes: false })
+        if (!HasNodeCode)
         {
-            string[] known = [.. (await Caller.ReadSchemasAsync(Timeout, cancellation).ConfigureAwait(false)).Rows.Select(each => each.Name)];
-            type.IsKnownToNodes = known.Contains(type.Name, StringComparer.Ordinal) ? true : throw new EntityException(
-                EntityFailure.UnknownRequest, $"The nodes have no entity type '{type.Name}'. They have: {string.Join(", ", known)}.");
+            return await Rules.RequireTypeAsync(type, Timeout, cancellation).ConfigureAwait(false);
         }
+
+        await Names.RequireTypeAsync(type, Timeout, cancellation).ConfigureAwait(false);
+        return type.Rules;
     }
 
     /// <summary>Runs calls on any entities as one strictly serializable transaction. If the body throws, nothing changes.</summary>
@@ -173,9 +218,18 @@ public sealed class EntityClient
         // The name of an anonymous type changes from build to build.
         Type type = request.GetType();
         RequestFingerprint? keyed = idempotencyKey is null ? null : new(idempotencyKey, type.Name.StartsWith('<') ? "" : type.Name, request);
-        var runner = new TransactionRunner<T>(this, body, keyed is null ? null : new TransactionKey(this, keyed), cancellation);
+        KeyScope? scope = KeyScope;
         try
         {
+            if (keyed is null && scope is not null)
+            {
+                return await scope.RunAsync(this, target: "", type: "",
+                    new KeyedTransaction<T>(this, body, cancellation)).ConfigureAwait(false);
+            }
+
+            await (scope?.PrepareAsync(this) ?? Task.CompletedTask).ConfigureAwait(false);
+            var runner = new TransactionRunner<T>(
+                this, body, keyed is null ? null : new TransactionKey(this, keyed), cancellation);
             return await runner.RunAsync().ConfigureAwait(false);
         }
         catch (RefusedException refusal)

@@ -7,6 +7,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -122,12 +123,28 @@ public sealed class EntityEvents<TEvent>
     /// one works at a time. It ends only by an exception. See also <c>AddEventConsumer</c>, which starts it again.
     /// </summary>
     /// <param name="handle">If it throws, the position stays before that event. Its token is cancelled if another process may take over.</param>
-    public Task ConsumeAsync(string name, Func<EntityEvent<TEvent>, CancellationToken, Task> handle, CancellationToken cancellation = default)
+    public Task ConsumeAsync(string name, Func<EntityEvent<TEvent>, CancellationToken, Task> handle,
+        CancellationToken cancellation = default) =>
+        ConsumeAsync(name, ConsumerStart.Unspecified, handle, cancellation);
+
+    /// <summary>As the other overload, for a consumer that is added when events exist already.</summary>
+    public Task ConsumeAsync(
+        string name, ConsumerStart start, Func<EntityEvent<TEvent>, CancellationToken, Task> handle,
+        CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(handle);
         NamedConsumer consumer = ConsumerOf(name);
-        EventAttempts attempts = AttemptsOf(new ConsumerId(_type.Name, name, IsProjection: false), cancellation);
-        return consumer.RunAsync(attempts, (stored, token) => HandleAsync(name, stored, happened => handle(happened, token)), cancellation);
+        var id = new ConsumerId(_type.Name, name, IsProjection: false);
+        EventAttempts attempts = AttemptsOf(id, cancellation);
+        return consumer.RunAsync(attempts, HandleOrPassAsync, cancellation);
+
+        Task HandleOrPassAsync(StoredEvent stored, CancellationToken token) => (consumer.IsOlder(stored), start) switch
+        {
+            (false, _) or (_, ConsumerStart.FirstEvent) =>
+                HandleAsync(id, stored, happened => handle(happened, token)),
+            (_, ConsumerStart.NewEvents) => Task.CompletedTask,
+            _ => Decode(stored) is { IsErasure: false } ? throw consumer.NeedsStart(stored) : Task.CompletedTask,
+        };
     }
 
     internal NamedConsumer ConsumerOf(string name) => new(_entities, _type, Names.Require(name, "consumer's name"));
@@ -136,13 +153,14 @@ public sealed class EntityEvents<TEvent>
     internal EventAttempts AttemptsOf(ConsumerId id, CancellationToken run) => new(_entities, id, _entities.Caller.Consumers.Add(id, run));
 
     /// <summary>Runs a consumer's function under the event's values, in a span that links to its trace.</summary>
-    internal Task HandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
+    internal Task HandleAsync(ConsumerId consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
     {
-        var work = new Work(WorkKind.Consumer, stored.Key, consumer, (ushort)stored.Row.Number);
+        var work = new Work(WorkKind.Consumer, stored.Key, consumer.Name, (ushort)stored.Row.Number);
         return _entities.Crashes.RunAsync(work, _entities.Services.Flows, () => DecodeAndHandleAsync(consumer, stored, handle));
     }
 
-    private async Task DecodeAndHandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
+    private async Task DecodeAndHandleAsync(
+        ConsumerId consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
     {
         if (Decode(stored) is not { } happened)
         {
@@ -150,7 +168,10 @@ public sealed class EntityEvents<TEvent>
         }
 
         using RequestValues.Scope values = stored.Row.Event.Context.Enter();
-        using Activity? span = EntitySpans.StartConsumer(consumer, _type.Name, happened.Id, stored.Row.Event);
+
+        // Events reuse their numbers after a restore, but not with the same time.
+        using var keys = new KeyScope($"{consumer}\0{happened.Id}\0{stored.Row.Number} {stored.Row.Time}");
+        using Activity? span = EntitySpans.StartConsumer(consumer.Name, _type.Name, happened.Id, stored.Row.Event);
         try
         {
             await handle(happened).ConfigureAwait(false);

@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -146,7 +147,15 @@ public sealed class EntityRef
         message.Context = MessageContexts.Capture();
         try
         {
-            CallReply reply = await BeginAsync(message, request, idempotencyKey, certificate, cancellation).ConfigureAwait(false);
+            if (_entities.Rules.GuardsCalls)
+            {
+                await _entities.Rules.ReadAsync(_entities.Timeout, cancellation).ConfigureAwait(false);
+            }
+
+            CallReply reply = await (_transaction is null
+                ? BeginAsync(message, request, idempotencyKey, certificate, cancellation)
+                : BeginInTransactionAsync(_transaction, handler, message, request, idempotencyKey, cancellation))
+                    .ConfigureAwait(false);
             return (TReply)reply.Unwrap(handler.Reply)!;
         }
         catch (Exception fault) when (span is not null)
@@ -156,26 +165,52 @@ public sealed class EntityRef
         }
     }
 
+    private ValueTask<CallReply> BeginInTransactionAsync(
+        EntityTransaction transaction, Handler handler, Message message, object request, string? idempotencyKey,
+        CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        if (idempotencyKey is not null)
+        {
+            throw new ArgumentException("Give the key to the whole transaction.", nameof(idempotencyKey));
+        }
+
+        return transaction.Journal is { } journal
+            ? CallAndNoteAsync(journal, handler, message, request)
+            : transaction.CallAsync(_type, _key, message);
+    }
+
+    private ValueTask<CallReply> CallAndNoteAsync(
+        CallJournal journal, Handler handler, Message message, object request) =>
+        journal.CallAsync(
+            _key, RequestFingerprint.HashOf(message.Name, request), handler.Reply is not null,
+            () => _transaction!.CallAsync(_type, _key, message));
+
     private ValueTask<CallReply> BeginAsync(
         Message message, object request, string? idempotencyKey, CallCertificate? certificate, CancellationToken cancellation)
     {
-        if (_transaction is not null)
+        RepeatableCode.RequireOutside();
+        if (idempotencyKey is not null)
         {
-            cancellation.ThrowIfCancellationRequested();
-            return idempotencyKey is null
-                ? _transaction.CallAsync(_type, _key, message)
-                : throw new ArgumentException("Give the key to the whole transaction.", nameof(idempotencyKey));
+            return CallUnderKeyAsync(
+                message, new RequestFingerprint(idempotencyKey, message.Name, request), certificate, cancellation);
         }
 
-        RepeatableCode.RequireOutside();
-        return idempotencyKey is null
-            ? _entities.Caller.CallAsync(_key, message, new Origin(), _entities.Timeout, cancellation, certificate)
-            : CallUnderKeyAsync(message, new RequestFingerprint(idempotencyKey, message.Name, request), certificate, cancellation);
+        if (_entities.KeyScope is not { } scope)
+        {
+            return _entities.Caller.CallAsync(
+                _key, message, new Origin(), _entities.Timeout, cancellation, certificate);
+        }
+
+        var call = new KeyedCall(
+            _entities, _key, message, RequestFingerprint.HashOf(message.Name, request), certificate, cancellation);
+        return new ValueTask<CallReply>(scope.RunAsync(_entities, ToString(), message.Name, call));
     }
 
     private async ValueTask<CallReply> CallUnderKeyAsync(
         Message message, RequestFingerprint fingerprint, CallCertificate? certificate, CancellationToken cancellation)
     {
+        await (_entities.KeyScope?.PrepareAsync(_entities) ?? Task.CompletedTask).ConfigureAwait(false);
         CallReply reply = await AttemptAsync(fingerprint.NewOrigin()).ConfigureAwait(false);
         return reply is { Kind: ReplyKind.Failed, Failure: (uint)EntityFailure.KeyReused } && fingerprint.EarlierOrigin() is { } earlier
             ? await AttemptAsync(earlier).ConfigureAwait(false)

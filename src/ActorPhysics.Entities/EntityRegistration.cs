@@ -22,6 +22,17 @@ public static class EntityRegistration
     }
 
     /// <summary>
+    /// Says that no code needs the stored entities of a former type, so that no new type is taken for its new name.
+    /// Their data stays. See docs/guide/entities-changes.md.
+    /// </summary>
+    public static StateMachineRegistry AddRemovedEntity(this StateMachineRegistry machines, string name)
+    {
+        ArgumentNullException.ThrowIfNull(machines);
+        EntityTypes.Of(machines).AddRemoved(name);
+        return machines;
+    }
+
+    /// <summary>
     /// Sends a message to an entity by the calendar, once in the cluster. Every node registers the same schedules. See docs/guide/entities-jobs.md.
     /// </summary>
     /// <param name="name">It is stored, so it never changes: 1 to 64 of a-z, 0-9, '-' and '.'.</param>

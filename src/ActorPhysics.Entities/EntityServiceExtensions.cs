@@ -30,20 +30,49 @@ public static class EntityServiceExtensions
     }
 
     /// <summary>
-    /// Names the <see cref="RequestValues">request value</see> that holds the tenant, so that each tenant has its own idempotency keys. Call it
-    /// alike on the nodes and in each front end. See docs/guide/entities-context.md.
+    /// Names the <see cref="RequestValues">request value</see> that holds the tenant. An entity then belongs to the
+    /// tenant before the first colon of its id, and no call, message or read of another reaches it. Each tenant has
+    /// its own idempotency keys. Call it on the nodes. See docs/guide/entities-context.md.
     /// </summary>
     /// <param name="name">Exactly as it is set. Null says that the application has no tenants.</param>
-    public static IServiceCollection UseTenantValue(this IServiceCollection services, string? name) =>
-        services.AddSingleton(new TenantRule(IsDeclared: true, name is null ? null : Names.Require(name, "request value's name")));
+    public static IServiceCollection UseTenantValue(this IServiceCollection services, string? name) => name is null
+        ? services.AddSingleton(new TenantRule(IsDeclared: true, Name: null))
+        : services.UseTenantValue(name, separator: ':');
+
+    /// <summary>As the other overload, for ids of another form.</summary>
+    /// <param name="separator">Ends the tenant in an id. Null says that ids name no tenant, so that only keys are kept
+    /// apart.</param>
+    public static IServiceCollection UseTenantValue(this IServiceCollection services, string name, char? separator)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentOutOfRangeException.ThrowIfEqual(separator ?? ':', '\0', nameof(separator));
+        if (separator is not null)
+        {
+            // It runs before the application's filters, which need not expect a foreign caller.
+            services.Insert(0, ServiceDescriptor.Singleton<IEntityFilter, TenantFilter>());
+        }
+
+        return services.AddSingleton(
+            new TenantRule(IsDeclared: true, Names.Require(name, "request value's name"), separator));
+    }
 
     /// <summary>
-    /// Runs <see cref="EntityEvents{TEvent}.ConsumeAsync"/> in the background. After a failure it logs, pauses and goes on from the same event.
+    /// Runs <c>ConsumeAsync</c> of <see cref="EntityEvents{TEvent}"/> in the background. After a failure it logs,
+    /// pauses and goes on from the same event.
     /// </summary>
     /// <param name="type">The name under which the entity is registered.</param>
     /// <param name="handle">Gets a new scope of services for each event.</param>
     public static IServiceCollection AddEventConsumer<TEvent>(
         this IServiceCollection services, string type, string name, Func<EntityEvent<TEvent>, IServiceProvider, CancellationToken, Task> handle)
+        where TEvent : class => services.AddEventConsumer(type, name, ConsumerStart.Unspecified, handle);
+
+    /// <summary>As the other overload, for a consumer that is added when events exist already.</summary>
+    public static IServiceCollection AddEventConsumer<TEvent>(
+        this IServiceCollection services,
+        string type,
+        string name,
+        ConsumerStart start,
+        Func<EntityEvent<TEvent>, IServiceProvider, CancellationToken, Task> handle)
         where TEvent : class
     {
         ArgumentNullException.ThrowIfNull(handle);
@@ -51,8 +80,8 @@ public static class EntityServiceExtensions
         return services.AddWorker(new ConsumerId(type, name, IsProjection: false), (provider, subject) => new EventWorker(
             provider,
             subject,
-            cancellation =>
-                EventsOf<TEvent>(provider, type).ConsumeAsync(name, (happened, token) => InScopeAsync(provider, happened, token), cancellation),
+            cancellation => EventsOf<TEvent>(provider, type)
+                .ConsumeAsync(name, start, (happened, token) => InScopeAsync(provider, happened, token), cancellation),
             cancellation => EventsOf<TEvent>(provider, type).ConsumerOf(name).IsBehindAsync(cancellation)));
 
         async Task InScopeAsync(IServiceProvider provider, EntityEvent<TEvent> happened, CancellationToken cancellation)
@@ -76,8 +105,14 @@ public static class EntityServiceExtensions
         return services.AddWorker(new ConsumerId(type, name, IsProjection: true), (provider, subject) => new EventWorker(
             provider,
             subject,
-            cancellation => EventsOf<TEvent>(provider, type).ProjectAsync(name, projection, cancellation),
-            cancellation => new Projector<TEvent>(EventsOf<TEvent>(provider, type), name, projection).IsBehindAsync(cancellation)));
+            cancellation => ProjectorOf(provider).RunAsync(cancellation),
+            cancellation => ProjectorOf(provider).IsBehindAsync(cancellation)));
+
+        Projector<TEvent> ProjectorOf(IServiceProvider provider)
+        {
+            provider.GetService<IProjectionGuard>()?.Require(name);
+            return new Projector<TEvent>(EventsOf<TEvent>(provider, type), name, projection);
+        }
     }
 
     private static string[] Split(string? nodes) => nodes?.Split(',', StringSplitOptions.TrimEntries)

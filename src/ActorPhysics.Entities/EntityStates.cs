@@ -68,9 +68,14 @@ public sealed class EntityStates<TState>
     {
         ByteString key = _type.KeyOf(id);
         await NewGate().RequireAsync(key, cancellation).ConfigureAwait(false);
-        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         EntityRow row = await _entities.Caller.LoadAsync(key, _entities.Timeout, cancellation).ConfigureAwait(false);
-        return row.State.IsEmpty ? null : (TState)_type.Read(id, row.State, _entities.Crashes);
+        if (!row.State.IsEmpty)
+        {
+            return (TState)_type.Read(id, row.State, _entities.Crashes);
+        }
+
+        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
+        return null;
     }
 
     /// <summary>Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was asked for.</summary>

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -47,6 +48,9 @@ public sealed class EntityTransaction
     /// <summary>The confirmed read of the idempotency key's stored reply. No handler runs until it has found none.</summary>
     internal Task<CallReply?> FirstReply { get; set; } = Task.FromResult<CallReply?>(null);
 
+    /// <summary>Null unless the transaction has an automatic key.</summary>
+    internal CallJournal? Journal { get; init; }
+
     /// <summary>Null unless it has joined the lane. Read it after the attempt has ended.</summary>
     internal Seat? Seat { get; private set; }
 
@@ -88,7 +92,7 @@ public sealed class EntityTransaction
             }
 
             copy.Commit ??= type.NewCommit(copy.Row!.Version, copy.Row.MachineVersion);
-            (Outcome outcome, StoredState after, UniqueClaim[] claims) = await (type.HasCode
+            (Outcome outcome, StoredState after, UniqueClaim[] claims) = await (_entities.HasNodeCode
                 ? RunHereAsync(type, copy, message)
                 : RemoteHandlers.RunAsync(_entities.Caller, copy, message, _deadline, _cancellation)).ConfigureAwait(false);
             lock (_copies)

@@ -22,4 +22,6 @@ public sealed record EntityInvocation(string Type, string Id, object Request, bo
     /// gets the stored reply.
     /// </summary>
     public bool IsRepeat { get; init; }
+
+    internal bool IsSharedByTenants { get; init; }
 }

@@ -20,6 +20,12 @@ public sealed class SqlProjection<TEvent>
 
     /// <summary>Raise it to rebuild the tables from the first event. Builds with a lower one then leave them alone.</summary>
     public int Version { get; init; } = 1;
+
+    /// <summary>
+    /// Says that the tables hold nothing about a single entity, as with daily totals. Otherwise the projection stops
+    /// at an erasure for which <see cref="Apply"/> runs no SQL.
+    /// </summary>
+    public bool IgnoresErasures { get; init; }
 }
 
 /// <summary>The SQL transaction of a batch of events.</summary>
@@ -40,9 +46,13 @@ public sealed class ProjectionTransaction
         get
         {
             _cancellation.ThrowIfCancellationRequested();
+            Uses++;
             return field;
         }
     }
+
+    /// <summary>Rises with each statement.</summary>
+    internal int Uses { get; private set; }
 
     /// <summary>Whether each statement has a savepoint, so that <c>Apply</c> can catch its error in PostgreSQL as in SQLite.</summary>
     internal bool IsolatesStatements { get; init; }

@@ -41,7 +41,7 @@ internal sealed class DiaryApp(IHost host) : IAsyncDisposable
             .WithActorPhysics(physics => (more ?? (_ => { }))(physics.AddEntity<Diary>("diary").ConfigureEffects((effects, _) => effects
                 .AddService<Charge, string>("cards", (_, _, _) => Task.FromResult("real receipt"))
                 .SetPolicy("cards", new() { MinBackoff = TimeSpan.FromMinutes(10), MaxBackoff = TimeSpan.FromMinutes(10) })))));
-        test(builder.Services);
+        test(builder.Services.AllowRealSystems("cards", "echo", "renderer", "first", "second"));
         IHost host = builder.Build();
         await host.StartAsync();
         return new DiaryApp(host);

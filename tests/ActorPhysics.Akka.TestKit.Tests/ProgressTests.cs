@@ -21,7 +21,7 @@ public sealed class ProgressTests
             {
                 call.Report(render.Frames);
                 return Task.FromResult(render.Frames);
-            }))).Services.UseActorPhysicsInMemory();
+            }))).Services.UseActorPhysicsInMemory().AllowRealSystems("farm");
         await using WebApplication app = builder.Build();
         using var deadline = new CancellationTokenSource(Eventually.Patience);
         await app.StartAsync(deadline.Token);

@@ -26,7 +26,8 @@ internal sealed class AgentsHost : IAsyncDisposable
             $"--Agents:Endpoint={provider.Endpoint}", $"--Agents:Tools={provider.Tools}", $"--Agents:Files={_files.FullName}",
         ]);
         builder.Logging.ClearProviders();
-        builder.AddAgents().Services.UseActorPhysicsInMemory(_clock).RequireNodeParity();
+        builder.AddAgents().Services.UseActorPhysicsInMemory(_clock).RequireNodeParity()
+            .AllowRealSystems("model", "tools", "resources");
         _app = builder.Build().MapAgents();
     }
 

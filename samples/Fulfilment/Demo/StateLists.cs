@@ -10,7 +10,8 @@ internal static class StateLists
         string? next = null;
         do
         {
-            EntityPage<TState> page = await entities.States<TState>(type).ListAsync(page: next, cancellation: cancellation);
+            EntityPage<TState> page = await entities.WithoutReadFilters().States<TState>(type)
+                .ListAsync(page: next, cancellation: cancellation);
             all.AddRange(page.Items);
             next = page.Next;
         }

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Configuration;
 WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(args);
 var report = new SalesReport(builder.Configuration["Report"]!);
 builder.Services.AddRemoteEntityClient(builder.Configuration.GetSection("Nodes").Get<string[]>()!);
-builder.Services.AddSingleton<IEntityReadFilter, TenantFilter>();
 builder.Services.AddSqlProjection(EntityTypes.Order, "sales", report.Projection);
 builder.Services.ConfigureHttpJsonOptions(json =>
 {

@@ -2,7 +2,7 @@ using ActorPhysics.Samples.Fulfilment;
 using Microsoft.AspNetCore.Builder;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-builder.Services.AddSingleton<IEntityFilter, TenantFilter>();
+builder.Services.UseTenantValue("tenant");
 builder.Services.ConfigureHttpClientDefaults(http => http.AddStandardResilienceHandler());
 builder.Services.AddHttpClient(Payments.Destination, client =>
 {
@@ -11,7 +11,6 @@ builder.Services.AddHttpClient(Payments.Destination, client =>
 });
 builder.AddActorPhysics("fulfilment", physics =>
 {
-    physics.HandlersOnNodesOnly = true;
     physics.AddEntity<Shop>(EntityTypes.Shop);
     physics.AddEntity<Article>(EntityTypes.Article);
     physics.AddEntity<Customer>(EntityTypes.Customer);

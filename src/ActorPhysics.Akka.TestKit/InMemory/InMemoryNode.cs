@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Effects;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Nodes;
 using Akka.Actor;
@@ -79,8 +80,14 @@ internal sealed class InMemoryNode(IServiceProvider services)
         CompleteEffects = (setup, system) =>
         {
             application.CompleteEffects?.Invoke(application, system);
-            parity.Run(PhysicsSettings.Read(system.Settings.Config));
-            Destinations.Fill(setup.Effects, [application.Effects, .. services.GetServices<StandIns>().Select(each => each.Deliverers)]);
+            var settings = PhysicsSettings.Read(system.Settings.Config);
+            parity.Run(settings);
+            EffectDeliverers[] standIns = [.. services.GetServices<StandIns>().Select(each => each.Deliverers)];
+            IEnumerable<string> forbidden =
+                application.Effects.Names.Concat(settings.Destinations.Select(each => each.Name))
+                .Except(standIns.SelectMany(each => each.Names), StringComparer.Ordinal)
+                .Where(name => !new RealSystems(services).Allows(name));
+            Destinations.Fill(setup.Effects, [application.Effects, .. standIns], forbidden);
         },
     };
 }

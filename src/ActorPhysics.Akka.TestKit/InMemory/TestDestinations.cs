@@ -21,7 +21,8 @@ internal sealed class TestDestinations
     public static bool IsDeadline(Exception? fault) => fault is DeadlinePassedException;
 
     /// <param name="sources">A later one goes before an earlier one.</param>
-    public void Fill(EffectDeliverers target, IEnumerable<EffectDeliverers> sources)
+    /// <param name="forbidden">The destinations that must not be called.</param>
+    public void Fill(EffectDeliverers target, IEnumerable<EffectDeliverers> sources, IEnumerable<string> forbidden)
     {
         Dictionary<string, IEffectDeliverer> deliverers = new(StringComparer.Ordinal);
         foreach (EffectDeliverers source in sources)
@@ -36,6 +37,11 @@ internal sealed class TestDestinations
             {
                 target.SetPolicy(name, policy);
             }
+        }
+
+        foreach (string name in forbidden)
+        {
+            deliverers[name] = new DelegateDeliverer((_, _) => throw RealSystems.NotReplaced(name));
         }
 
         foreach ((string name, IEffectDeliverer deliverer) in deliverers)

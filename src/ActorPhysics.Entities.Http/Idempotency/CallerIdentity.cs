@@ -43,20 +43,32 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
     public bool IsAnonymous => Text.Length == 0;
 
     /// <exception cref="EntityException">The caller is signed in, and cannot be told from others.</exception>
-    public static CallerIdentity Of(HttpContext http)
+    public static CallerIdentity Of(HttpContext http) => Of(http.User, NameByApplication(http));
+
+    /// <summary>What <see cref="EntityHttpOptions.CallerOf"/> says; null if that is not set.</summary>
+    public static string? NameByApplication(HttpContext http) =>
+        http.RequestServices?.GetService<IOptions<EntityHttpOptions>>()?.Value.CallerOf is { } callerOf
+            ? callerOf(http) ?? ""
+            : null;
+
+    /// <inheritdoc cref="Of(HttpContext)"/>
+    public static CallerIdentity Of(ClaimsPrincipal user, string? nameByApplication)
     {
-        Func<HttpContext, string?>? callerOf = http.RequestServices?.GetService<IOptions<EntityHttpOptions>>()?.Value.CallerOf;
-        string text = callerOf is null ? TextOf(http.User) : callerOf(http) ?? "";
-        if (text.Length == 0 && http.User.Identities.Any(identity => identity.IsAuthenticated))
+        string text = nameByApplication ?? TextOf(user);
+        if (text.Length == 0 && user.Identities.Any(identity => identity.IsAuthenticated))
         {
             throw new EntityException(
                 EntityFailure.InvalidRequest,
                 "The Idempotency-Key is refused, because nothing tells this signed-in caller from others. See EntityHttpOptions.CallerOf.");
         }
 
-        return callerOf is null && text.Length > 0
-            ? new CallerIdentity(text, IsFromApplication: false) { UnknownClaims = UnknownClaimsOf(http.User), Core = CoreOf(http.User) }
-            : new CallerIdentity(text, IsFromApplication: callerOf is not null);
+        return nameByApplication is null && text.Length > 0
+            ? new CallerIdentity(text, IsFromApplication: false)
+            {
+                UnknownClaims = UnknownClaimsOf(user),
+                Core = CoreOf(user),
+            }
+            : new CallerIdentity(text, IsFromApplication: nameByApplication is not null);
     }
 
     public byte[] HashWith(params string[] parts) => Hash([Text, .. parts]);

@@ -18,6 +18,7 @@ internal sealed class KeyedRequest(HttpContext http, RequestKey key)
     private readonly ConcurrentDictionary<string, CallSequence> _calls = new(StringComparer.Ordinal);
     private readonly CallSequence _transactions = new();
     private readonly CancellationToken _aborted = http.RequestAborted;
+    private readonly RepeatableIds _ids = RepeatableIds.Of(http);
 
     public RequestKey Key => key;
 
@@ -51,7 +52,7 @@ internal sealed class KeyedRequest(HttpContext http, RequestKey key)
         return _calls.GetOrAdd(entity.ToString(), static _ => new CallSequence()).RunAsync(request, number => key.RunAsync(
             number,
             stored => KeyOwner.FindAsync(entity.Client, entity, stored, _aborted),
-            stored => entity.CallAsync<TReply>(request, stored, _aborted)));
+            stored => WithFreshKeyAsync(entity.Client, () => entity.CallAsync<TReply>(request, stored, _aborted))));
     }
 
     public async Task<T> TransactAsync<TRequest, T>(EntityClient entities, TRequest request, Func<EntityTransaction, Task<T>> body)
@@ -90,7 +91,13 @@ internal sealed class KeyedRequest(HttpContext http, RequestKey key)
         _transactions.RunAsync(posted, number => key.RunAsync(
             number,
             stored => KeyOwner.FindAsync(entities, entity: null, stored, _aborted),
-            stored => entities.TransactAsync(stored, posted, body, _aborted)));
+            stored => WithFreshKeyAsync(entities, () => entities.TransactAsync(stored, posted, body, _aborted))));
+
+    private async Task<T> WithFreshKeyAsync<T>(EntityClient entities, Func<Task<T>> call)
+    {
+        await _ids.RequireFreshKeyAsync(entities).ConfigureAwait(false);
+        return await call().ConfigureAwait(false);
+    }
 
     /// <summary>Without a key the request is never written, so one that is too large or not storable must work with a key too.</summary>
     private object Describe<TRequest>(TRequest request)

@@ -7,6 +7,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Outbox;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
 
 namespace ActorPhysics.Http.Idempotency;
 
@@ -29,7 +30,7 @@ internal sealed class RequestKey
 
     private RequestKey(HttpContext http, string header)
     {
-        _header = Names.Require(header, "idempotency key");
+        _header = header;
         _user = UserOf(http.User);
         _caller = CallerIdentity.Of(http);
         ulong callerHalf = BinaryPrimitives.ReadUInt64LittleEndian(_caller.HashWith()) & CallerBits;
@@ -49,11 +50,15 @@ internal sealed class RequestKey
 
     /// <summary>Returns null if the request has no key.</summary>
     /// <exception cref="EntityException">The key is malformed, or its caller cannot be told from others.</exception>
-    public static RequestKey? Of(HttpContext http) => http.Request.Headers[EffectHeaders.IdempotencyKey] switch
+    public static RequestKey? Of(HttpContext http) =>
+        Parse(http.Request.Headers[EffectHeaders.IdempotencyKey]) is { } header ? new RequestKey(http, header) : null;
+
+    /// <inheritdoc cref="Of"/>
+    public static string? Parse(StringValues header) => header switch
     {
         [] or [null] => null,
-        [['"', .. var quoted, '"']] => new RequestKey(http, quoted),
-        [{ } plain] => new RequestKey(http, plain),
+        [['"', .. var quoted, '"']] => Names.Require(quoted, "idempotency key"),
+        [{ } plain] => Names.Require(plain, "idempotency key"),
         _ => throw new EntityException(EntityFailure.InvalidRequest, "The request has more than one Idempotency-Key."),
     };
 

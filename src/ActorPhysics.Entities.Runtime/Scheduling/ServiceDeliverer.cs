@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Crashes;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
@@ -41,7 +42,8 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
 
         TimeSpan timeout = runtime.Caller.AllowBreakpoints(attempt.Policy.Timeout);
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
-        EffectDelivery delivery = call.ToDelivery(Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1)) with
+        EffectDelivery pending = Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1);
+        EffectDelivery delivery = call.ToDelivery(pending) with
         {
             History = call.WantsAnswer ? history : null,
             KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
@@ -83,6 +85,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         async Task<DeliveryResult> GuardAsync(Func<Task<DeliveryResult>> deliver)
         {
             Task<DeliveryResult>? run = null;
+            using KeyScope? keys = KeyScope.OfCall(pending.IdempotencyKey.ToString());
             try
             {
                 var work = Work.Of(WorkKind.Call, item.Call.Key, item.Call.Message);

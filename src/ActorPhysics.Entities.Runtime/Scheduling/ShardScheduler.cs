@@ -384,7 +384,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
         if (result.Settlement.Kind == SettlementKind.Dead && (item.IsAnswered || !Questions.IsQuestion(item)))
         {
-            _node.Failures.ReportGivenUp(item.Queue, $"{EffectIds.Decode(item.Id)} after {item.Attempts + 1} attempt(s): {result.Settlement.Reason}");
+            _node.Failures.ReportGivenUp(item.Queue,
+                $"{EffectIds.Decode(item.Id)} after {item.Attempts + 1} attempt(s)", result.Settlement.Reason);
         }
     }
 

@@ -13,7 +13,7 @@ public static class TestAccess
 {
     public static EntityClient NewClient(ActorPhysicsClient connection, StateMachineRegistry machines, IServiceProvider? services, int abortsUntilHot)
     {
-        var client = new EntityClient(connection, EntityTypes.Of(machines), services);
+        var client = new EntityClient(connection, EntityTypes.Of(machines), services, hasNodeCode: true);
         client.Caller.Lane.HotKeys.AbortsUntilHot = abortsUntilHot;
         return client;
     }

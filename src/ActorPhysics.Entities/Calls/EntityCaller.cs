@@ -47,9 +47,6 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Whether a destination limits the calls of each key. Only a node knows that one does not.</summary>
     public Func<string, bool> MayBeLimited { get; set; } = static _ => true;
 
-    /// <summary>Whether its loads say that the handlers run on a node. A node of an earlier release refuses such a load.</summary>
-    public bool SaysRunsOnNodes { get; set; }
-
     /// <summary>Null unless this is the client of a node that has metrics.</summary>
     public CallMeter? Meter { get; set; }
 

@@ -16,7 +16,10 @@ internal sealed class RequestFingerprint(string idempotencyKey, string name, obj
     private const int LengthBytes = 16;
 
     private readonly ByteString _receipt = ByteString.CopyFromUtf8("k" + Names.Require(idempotencyKey, "idempotency key"));
-    private readonly ByteString _hash = HashOf(name, ValueCodec.Of(request.GetType(), JsonRole.Request).EncodeCanonically(request).Span);
+    private readonly ByteString _hash = HashOf(name, request);
+
+    public static ByteString HashOf(string name, object request) =>
+        HashOf(name, ValueCodec.Of(request.GetType(), JsonRole.Request).EncodeCanonically(request).Span);
 
     public Origin NewOrigin() => new() { Receipt = _receipt, Fingerprint = _hash };
 

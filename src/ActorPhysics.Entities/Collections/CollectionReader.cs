@@ -18,6 +18,9 @@ internal sealed class CollectionReader(EntityClient entities, EntityType type, B
     // A route may enumerate after its request values have gone out of scope.
     private readonly ReadGate _gate = new(entities, type, EntityReadKind.State);
 
+    // Null if the nodes have not said which collections the type has.
+    private TypeRules? _rules;
+
     /// <exception cref="ArgumentException">The entity's class declares no such collection, or its items cannot be stored.</exception>
     public static CollectionType Describe(EntityType type, string name, bool isList, Type item)
     {
@@ -36,7 +39,7 @@ internal sealed class CollectionReader(EntityClient entities, EntityType type, B
         ByteString from, Func<ByteString, object, T> select, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await _gate.RequireAsync(key, cancellation).ConfigureAwait(false);
-        await entities.RequireKnownAsync(type, cancellation).ConfigureAwait(false);
+        _rules = await entities.RequireKnownAsync(type, cancellation).ConfigureAwait(false);
         Page? page = null;
         while (page is null && await FindAsync(cancellation).ConfigureAwait(false) is ({ } stored, var version))
         {
@@ -74,10 +77,23 @@ internal sealed class CollectionReader(EntityClient entities, EntityType type, B
     {
         EntityRow row = await entities.Caller.LoadAsync(key, entities.Timeout, cancellation).ConfigureAwait(false);
         CollectionRow? stored = row.Collections.FirstOrDefault(each => each.Name == wanted.Name);
+        if (stored is null && _rules is not null && !wanted.Name.StartsWith('$'))
+        {
+            await RequireDeclaredAsync(_rules, row).ConfigureAwait(false);
+        }
+
         return stored is null || stored.IsList == wanted.IsList
             ? (stored, row.Version)
             : throw new EntityException(EntityFailure.IncompatibleState, $"'{wanted.Name}' is stored as a {(stored.IsList ? "list" : "map")}.");
     }
+
+    /// <summary>A misspelt or renamed collection must not pass for an empty one.</summary>
+    private Task RequireDeclaredAsync(TypeRules rules, EntityRow row) => rules.Collections.Contains(wanted.Name)
+        ? entities.Names.RequireCollectionsAsync(rules, type.IdOf(key), [.. row.Collections.Select(each => each.Name)])
+        : throw new EntityException(
+            EntityFailure.UnknownRequest,
+            $"The nodes' entity '{type.Name}' has no collection '{wanted.Name}'. It has: "
+                + $"{string.Join(", ", rules.Collections.DefaultIfEmpty("none"))}.");
 
     /// <summary>Null if the entity has dropped the collection, whose items may still lie in the store. A dropped id never returns.</summary>
     /// <param name="version">A version of the entity that had the collection.</param>

@@ -41,6 +41,8 @@ internal sealed class EntityItems
 
     public IEnumerable<CollectionState> ToStates() => _views.OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => each.Value.ToState());
 
+    public IEnumerable<string> Names => _views.Keys;
+
     public CollectionView? Find(string name) => _views.GetValueOrDefault(name);
 
     public EntityItems With(string name, CollectionView view) => new(_views.SetItem(name, view), _source) { HasEdits = true };

@@ -14,6 +14,19 @@ internal sealed class ReadFilters(HandlerServices services)
 
     public bool MayExist => _areRegistered || _mayBeAmongHandlerFilters;
 
+    /// <summary>Whether the application has one for certain.</summary>
+    public bool Exist()
+    {
+        if (!_areRegistered && _mayBeAmongHandlerFilters && !_isAmongHandlerFilters)
+        {
+            AsyncServiceScope scope = CreateScope();
+            AmongHandlerFilters(scope.ServiceProvider);
+            _ = scope.DisposeAsync().AsTask();
+        }
+
+        return _areRegistered || _isAmongHandlerFilters;
+    }
+
     public AsyncServiceScope CreateScope() => services.CreateAsyncScope();
 
     public IEntityReadFilter[] Resolve(IServiceProvider scope)

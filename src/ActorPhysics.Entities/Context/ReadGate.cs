@@ -7,20 +7,28 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Entities.Context;
 
-/// <summary>Asks the read filters for one read, under the request values with which that read began.</summary>
+/// <summary>
+/// Keeps one read within its tenant and asks the read filters, under the request values with which that read began.
+/// </summary>
 internal sealed class ReadGate
 {
     // A filter may look permissions up in entities.
     private static readonly AsyncLocal<bool> IsInFilter = new();
 
     private readonly ImmutableSortedDictionary<string, string>? _values = RequestValues.Current;
-    private readonly ReadFilters? _filters;
+    private readonly EntityClient _entities;
     private readonly EntityType _type;
     private readonly EntityReadKind _kind;
 
+    // Null if the read may see all entities.
+    private readonly ReadFilters? _filters;
+
     public ReadGate(EntityClient entities, EntityType type, EntityReadKind kind)
     {
-        _filters = entities.ReadFilters is { MayExist: true } filters && !IsInFilter.Value ? filters : null;
+        bool mayHide = !entities.HasNodeCode || entities.Caller.Tenants.KeepsApart
+            || entities.ReadFilters is { MayExist: true };
+        _filters = mayHide && !IsInFilter.Value ? entities.ReadFilters : null;
+        _entities = entities;
         _type = type;
         _kind = kind;
         Flow.Current?.HasUsedClient = true;
@@ -43,6 +51,7 @@ internal sealed class ReadGate
     public async ValueTask<bool> AllowsAsync(ByteString key, CancellationToken cancellation) =>
         _filters is null || await KeepAllowedAsync([new EntityRow { Key = key }], cancellation).ConfigureAwait(false) is not [];
 
+    /// <exception cref="RefusedException">The entities belong to tenants, and the caller has none.</exception>
     public async ValueTask<List<EntityRow>> KeepAllowedAsync(List<EntityRow> rows, CancellationToken cancellation)
     {
         if (_filters is null || rows is [])
@@ -50,20 +59,16 @@ internal sealed class ReadGate
             return rows;
         }
 
-        using RequestValues.Scope values = RequestValues.Replace(_values);
-        IsInFilter.Value = true;
-        List<EntityRow> allowed = [];
-        AsyncServiceScope scope = _filters.CreateScope();
-        await using (scope.ConfigureAwait(false))
+        List<EntityRow> allowed = rows;
+        if (await FindTenantsAsync(_filters, cancellation).ConfigureAwait(false) is { } tenants)
         {
-            IEntityReadFilter[] filters = _filters.Resolve(scope.ServiceProvider);
-            foreach (EntityRow row in rows)
-            {
-                if (await AllAllowAsync(filters, new EntityRead(_type.Name, _type.IdOf(row.Key), _kind), cancellation).ConfigureAwait(false))
-                {
-                    allowed.Add(row);
-                }
-            }
+            string tenant = tenants.TenantIn(_values ?? RequestValues.None) ?? throw WithoutTenant(tenants);
+            allowed = rows.FindAll(row => tenants.OwnerOf(_type.IdOf(row.Key)) == tenant);
+        }
+
+        if (_filters.MayExist)
+        {
+            allowed = await AskFiltersAsync(_filters, allowed, cancellation).ConfigureAwait(false);
         }
 
         HasHidden |= allowed.Count < rows.Count;
@@ -81,5 +86,59 @@ internal sealed class ReadGate
         }
 
         return true;
+    }
+
+    private RefusedException WithoutTenant(TenantRule tenants)
+    {
+        string reason =
+            $"The entities of '{_type.Name}' belong to tenants, and this read has no request value '{tenants.Name}'. "
+            + "Set it, or read all tenants through entities.WithoutReadFilters().";
+        return new RefusedException(reason) { IsReply = true, IsFromFilter = true };
+    }
+
+    /// <summary>Null unless the type's entities belong to tenants.</summary>
+    private async ValueTask<TenantRule?> FindTenantsAsync(ReadFilters filters, CancellationToken cancellation)
+    {
+        if (_entities.HasNodeCode)
+        {
+            return _entities.Caller.Tenants is { KeepsApart: true } own && !_type.Rules.IsSharedByTenants ? own : null;
+        }
+
+        NodeRules.Learnt nodes = await _entities.Rules.ReadAsync(_entities.Timeout, cancellation)
+            .ConfigureAwait(false);
+        if (nodes.Schemas.Rules is { HasReadFilters: true } && !filters.Exist())
+        {
+            throw new InvalidOperationException(
+                "The nodes have a read filter, and this process has none. Register it here too, by "
+                + "services.AddSingleton<IEntityReadFilter, YourFilter>(), or read through "
+                + "entities.WithoutReadFilters().");
+        }
+
+        return nodes.Tenants.KeepsApart && nodes.Find(_type.Name) is not { IsSharedByTenants: true }
+            ? nodes.Tenants
+            : null;
+    }
+
+    private async ValueTask<List<EntityRow>> AskFiltersAsync(
+        ReadFilters registered, List<EntityRow> rows, CancellationToken cancellation)
+    {
+        using RequestValues.Scope values = RequestValues.Replace(_values);
+        IsInFilter.Value = true;
+        List<EntityRow> allowed = [];
+        AsyncServiceScope scope = registered.CreateScope();
+        await using (scope.ConfigureAwait(false))
+        {
+            IEntityReadFilter[] filters = registered.Resolve(scope.ServiceProvider);
+            foreach (EntityRow row in rows)
+            {
+                if (await AllAllowAsync(filters, new EntityRead(_type.Name, _type.IdOf(row.Key), _kind), cancellation)
+                    .ConfigureAwait(false))
+                {
+                    allowed.Add(row);
+                }
+            }
+        }
+
+        return allowed;
     }
 }

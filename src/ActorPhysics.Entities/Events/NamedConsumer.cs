@@ -25,6 +25,8 @@ internal sealed class NamedConsumer(EntityClient entities, EntityType type, stri
     private readonly EventFeed _feed = new(entities, type) { ChecksHistory = false };
     private readonly ulong _id = entities.Caller.Runtime.NextId() | 1;
 
+    private ulong _beganAt;
+
     private EntityCaller Caller => entities.Caller;
 
     /// <summary>The consumers that have stored a position, whether or not a process runs them.</summary>
@@ -45,6 +47,15 @@ internal sealed class NamedConsumer(EntityClient entities, EntityType type, stri
         return (await _feed.ReadAsync(row.Position, waits: false, cancellation).ConfigureAwait(false)).FirstOrDefault();
     }
 
+    /// <summary>Whether the event is from before the first process with this consumer started.</summary>
+    public bool IsOlder(StoredEvent stored) => stored.Row.Time < _beganAt;
+
+    public InvalidOperationException NeedsStart(StoredEvent older) => new(
+        $"The consumer '{name}' is new, and '{type.Name}' has earlier events for it, the first of "
+        + $"{DateTimeOffset.FromUnixTimeMilliseconds((long)older.Row.Time):u}. After its name, pass "
+        + "ConsumerStart.FirstEvent to get them, or ConsumerStart.NewEvents to leave them out. "
+        + "If you have renamed it, use its former name.");
+
     /// <summary>Ends only by an exception: of the function, of the token, or of a cluster that does not answer.</summary>
     public async Task RunAsync(EventAttempts attempts, Func<StoredEvent, CancellationToken, Task> handle, CancellationToken cancellation)
     {
@@ -55,6 +66,14 @@ internal sealed class NamedConsumer(EntityClient entities, EntityType type, stri
             {
                 progress.EndStep();
                 Row row = await WaitForTurnAsync(progress, cancellation).ConfigureAwait(false);
+                if (row.Version == 0)
+                {
+                    // The next start must know that the events from now on are this consumer's.
+                    await TrySaveAsync(row).ConfigureAwait(false);
+                    continue;
+                }
+
+                _beganAt = row.BeganAt;
                 List<StoredEvent> events = await _feed.ReadAsync(row.Position, waits: true, progress.CatchUp, cancellation).ConfigureAwait(false);
                 progress.Begin(row.Position, events[0]);
                 if (await TrySaveAsync(row with { Holder = _id }).ConfigureAwait(false) is { } held)
@@ -144,20 +163,26 @@ internal sealed class NamedConsumer(EntityClient entities, EntityType type, stri
     private async Task<Row> LoadAsync(CancellationToken cancellation)
     {
         EntityRow stored = await Caller.LoadAsync(_key, entities.Timeout, cancellation).ConfigureAwait(false);
+        ulong startedAt = (ulong)entities.CreatedAt.ToUnixTimeMilliseconds();
         if (stored.State.IsEmpty)
         {
-            return new Row(Version: 0, FeedOffset.Start, Holder: 0);
+            return new Row(Version: 0, FeedOffset.Start, Holder: 0, startedAt);
         }
 
         JsonElement json = JsonElement.Parse(stored.State.Span);
-        return new Row(stored.Version, FeedOffset.Parse(json.GetProperty("position").GetString()!), json.GetProperty("holder").GetUInt64());
+        FeedOffset position = FeedOffset.Parse(json.GetProperty("position").GetString()!);
+        ulong beganAt = json.TryGetProperty("beganAt", out JsonElement began) ? began.GetUInt64() : 0;
+
+        // A process that started later may have been the first to store the row.
+        return new Row(stored.Version, position, json.GetProperty("holder").GetUInt64(), Math.Min(beganAt, startedAt));
     }
 
     /// <summary>Null unless the row is certainly stored, well before another process would take over.</summary>
     /// <param name="isHeartbeat">The function is running, and must be cancelled whatever the failure is.</param>
     private async Task<Row?> TrySaveAsync(Row row, bool isHeartbeat = false)
     {
-        var state = ByteString.CopyFromUtf8($$"""{"position":"{{row.Position}}","holder":{{row.Holder}}}""");
+        var state = ByteString.CopyFromUtf8(
+            $$"""{"position":"{{row.Position}}","holder":{{row.Holder}},"beganAt":{{row.BeganAt}}}""");
         var commit =
             new Commit { ExpectedVersion = row.Version, Version = Caller.Runtime.NextId() | 1, Outcomes = { new Outcome { State = state } } };
         try
@@ -174,5 +199,7 @@ internal sealed class NamedConsumer(EntityClient entities, EntityType type, stri
     }
 
     /// <param name="Holder">The process that handles a batch; 0 if none does.</param>
-    private sealed record Row(ulong Version, FeedOffset Position, ulong Holder);
+    /// <param name="BeganAt">When the first process with this consumer started; 0 if that was of release 0.6.0 or
+    /// earlier.</param>
+    private sealed record Row(ulong Version, FeedOffset Position, ulong Holder, ulong BeganAt);
 }

@@ -224,7 +224,20 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
     }
 
     private Task HandleAsync(StoredEvent stored, ProjectionTransaction sql) =>
-        events.HandleAsync(_id.Name, stored, happened => projection.Apply(happened, sql));
+        events.HandleAsync(_id, stored, happened => ApplyAsync(happened, sql));
+
+    private async Task ApplyAsync(EntityEvent<TEvent> happened, ProjectionTransaction sql)
+    {
+        int uses = sql.Uses;
+        await projection.Apply(happened, sql).ConfigureAwait(false);
+        if (happened.IsErasure && sql.Uses == uses && !projection.IgnoresErasures)
+        {
+            throw new InvalidOperationException(
+                $"'{_id.Type}/{happened.Id}' was erased, and Apply ran no SQL for that, so its data would stay in the "
+                + "tables. Delete its rows when happened.IsErasure. "
+                + "If the tables hold no such data, set IgnoresErasures = true.");
+        }
+    }
 
     private async Task<T> ExplainLossAsync<T>(Task<T> read)
     {

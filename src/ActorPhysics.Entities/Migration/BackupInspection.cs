@@ -107,6 +107,11 @@ internal sealed class BackupInspection(EntityTypes types)
         {
             Check(key, part, item.Value, type =>
             {
+                if (type.Rules.RemovedCollections.Contains(name))
+                {
+                    return;
+                }
+
                 CollectionType declared = type.Collections.GetValueOrDefault(name) is { } found && found.IsList == isList
                     ? found
                     : throw new EntityException(EntityFailure.IncompatibleState, $"{type.Class.Name} declares no {part}.");

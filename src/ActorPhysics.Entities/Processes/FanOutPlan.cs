@@ -80,6 +80,11 @@ internal sealed partial class FanOutPlan
             throw new InvalidOperationException($"To be a child, {child.Name} must be a process with Step Start({_request.Name} request).");
         }
 
+        if (id is not null)
+        {
+            _context.RequireReach(type, id);
+        }
+
         _row.ChildType = type.Name;
         _row.ChildId = id ?? _context.Id;
         _row.HasGivenId = id is not null;

@@ -36,6 +36,7 @@ internal sealed class ScheduleState
 }
 
 /// <summary>One declared schedule, with its name as the id. See docs/design/processes.md.</summary>
+[SharedByTenants]
 internal sealed class ScheduleEntity : Entity<ScheduleState>
 {
     public const string TypeName = "actorphysics.schedule";

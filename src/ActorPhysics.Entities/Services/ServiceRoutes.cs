@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
@@ -89,6 +90,7 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     {
         AttemptHistory history = delivery.History ?? new AttemptHistory();
         var watch = EffectWatch.Begin();
+        using KeyScope? keys = KeyScope.OfCall(delivery.IdempotencyKey.ToString());
         RefusedException refusal;
         history.Begin();
         try

@@ -6,7 +6,6 @@ using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Transactions;
@@ -17,8 +16,8 @@ internal sealed class EntityCopy(ByteString key)
     private static readonly TimeSpan ImportPollInterval = TimeSpan.FromMilliseconds(200);
 
     public const string HandlersMustRunOnNodes =
-        "this cluster runs handlers only on its nodes (entities.handlers-on-nodes-only), so a transaction needs a client without entity code: "
-        + "see AddRemoteEntityClient";
+        "this cluster runs handlers only on its nodes (entities.handlers-on-nodes-only), so a transaction needs a "
+        + "client of release 0.7.0 or later, or one without entity code";
 
     public ByteString Key => key;
 
@@ -46,17 +45,11 @@ internal sealed class EntityCopy(ByteString key)
 
     public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
     {
-        bool saysRunsOnNodes = caller.SaysRunsOnNodes;
         try
         {
-            var load = new EntityCall { Key = key, Load = new Hold(hold) { RunsOnNodes = saysRunsOnNodes } };
+            var load = new EntityCall { Key = key, Load = new Hold(hold) { RunsOnNodes = true } };
             Reply<ReadOnlyMemory<byte>> loaded = await SendAsync(caller, load, limit, cancellation).ConfigureAwait(false);
             Begin(caller, EntityRow.Parser.ParseFrom(loaded.Result.Span));
-        }
-        catch (RequestRefusedException refusal) when (caller.IsOfNode && !saysRunsOnNodes && refusal.Outcome == ResponseOutcome.Refused)
-        {
-            caller.SaysRunsOnNodes = true;
-            await LoadAsync(caller, hold, limit, cancellation).ConfigureAwait(false);
         }
         catch (OutcomeUnknownException)
         {
@@ -118,6 +111,21 @@ internal sealed class EntityCopy(ByteString key)
                 // A restore repeats the other erasures by itself. One key too many tells the shard that the list is cut.
                 IEnumerable<EntityCopy> others = seen.Where(static each => each.IsChangedAndNotErased).Take(Tombstones.MaxOthers + 1);
                 erasure.ChangedTogether.Add(others.Append(copy).Select(static each => each.Key));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Gives each entity a link to the transaction's result. It comes first, so that an erasure in this very
+    /// transaction finds it.
+    /// </summary>
+    public static void LinkTo(EntityCopy[] seen, ResultLink link, ClientRuntime runtime)
+    {
+        foreach (EntityCopy copy in seen.Where(copy => copy.Row!.MachineVersion >= EntityRequests.TombstoneVersion))
+        {
+            if (!EntityRequests.IsInternal(copy.Key.Span))
+            {
+                copy.Commit!.Outcomes.Insert(0, TransactionResults.OutcomeOf(link, runtime.NextId()));
             }
         }
     }

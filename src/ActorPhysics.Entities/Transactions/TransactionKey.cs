@@ -1,5 +1,6 @@
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
@@ -13,7 +14,7 @@ namespace ActorPhysics.Entities.Transactions;
 /// Reads and writes the receipts of a transaction's idempotency key. Each tenant has a receipt of its own. Callers without a tenant, and release
 /// 0.4.0, use the shared one, where the first tenant leaves a copy. See docs/design/tenants.md.
 /// </summary>
-internal sealed partial class TransactionKey
+internal sealed partial class TransactionKey : ITransactionKey
 {
     // The marks of the shared receipt. One of release 0.4.0 has none.
     private const string TenantsCopy = "t";
@@ -55,7 +56,8 @@ internal sealed partial class TransactionKey
         return (own ?? shared)?.Reply;
     }
 
-    /// <summary>What the transaction gets in place of being run; null if it is new. Call it before each attempt.</summary>
+    public CallJournal? NewJournal() => null;
+
     public async Task<CallReply?> FirstReplyAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         (Receipt? own, Receipt? shared) = await ReadAsync(_caller, _shared.Receipt, _tenantsReceipt, timeout, cancellation).ConfigureAwait(false);
@@ -68,7 +70,6 @@ internal sealed partial class TransactionKey
         return shared is null ? null : JudgeShared(shared);
     }
 
-    /// <summary>Whether this node's replica follows its shard's log, and has seen nothing of the key.</summary>
     public async Task<bool> LooksUnusedAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         if (_caller.Local is not { } local)
@@ -83,9 +84,20 @@ internal sealed partial class TransactionKey
         return Array.TrueForAll(await Task.WhenAll(peeks).ConfigureAwait(false), receipt => receipt is []);
     }
 
-    /// <summary>The step conflicts if another run has used the key meanwhile. A failure leaves the key free.</summary>
-    /// <param name="seen">The entities that the transaction's handlers have seen.</param>
-    public TransactionStep ToStep(CallReply reply, EntityCopy[] seen)
+    public TransactionStep ToStep(
+        EntityTransaction attempt, EntityCopy[] seen, Exception? failure, Func<ByteString> result)
+    {
+        // Whatever the body has made of a filter's refusal, the key stays free unless something changes.
+        if (attempt.WasRefusedByFilter && Array.TrueForAll(seen, copy => copy.Commit!.Outcomes.Count == 0))
+        {
+            return ToStep(new CallReply { Kind = ReplyKind.Failed }, seen);
+        }
+
+        return ToStep(failure is null ? new CallReply { Json = result() } : Outcomes.ReplyOf(failure), seen);
+    }
+
+    /// <summary>A failure leaves the key free.</summary>
+    private TransactionStep ToStep(CallReply reply, EntityCopy[] seen)
     {
         if (TransactionResults.HasData(reply))
         {
@@ -140,7 +152,6 @@ internal sealed partial class TransactionKey
     private static bool BeginsWithWord(string id, string word) =>
         id.StartsWith(word, StringComparison.Ordinal) && (id.Length == word.Length || !char.IsLetterOrDigit(id[word.Length]));
 
-    /// <summary>The link comes first, so that an erasure in this very transaction finds it.</summary>
     private void LinkTo(EntityCopy[] seen)
     {
         var link = new ResultLink
@@ -149,13 +160,7 @@ internal sealed partial class TransactionKey
             IsInShared = _tenantsReceipt is null || !_isSharedTaken,
             TenantSuffix = _tenantsReceipt is null ? ByteString.Empty : ByteString.CopyFrom(_tenantsReceipt.Span[_shared.Receipt.Length..]),
         };
-        foreach (EntityCopy copy in seen.Where(copy => copy.Row!.MachineVersion >= EntityRequests.TombstoneVersion))
-        {
-            if (!EntityRequests.IsInternal(copy.Key.Span))
-            {
-                copy.Commit!.Outcomes.Insert(0, TransactionResults.OutcomeOf(link, _caller.Runtime.NextId()));
-            }
-        }
+        EntityCopy.LinkTo(seen, link, _caller.Runtime);
     }
 
     private CallReply ReplyIn(Receipt receipt) =>

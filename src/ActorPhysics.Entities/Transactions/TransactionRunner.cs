@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Serialization;
@@ -19,7 +20,7 @@ namespace ActorPhysics.Entities.Transactions;
 /// </summary>
 /// <param name="key">Null without an idempotency key.</param>
 internal sealed class TransactionRunner<T>(
-    EntityClient entities, Func<EntityTransaction, Task<T>> body, TransactionKey? key, CancellationToken cancellation)
+    EntityClient entities, Func<EntityTransaction, Task<T>> body, ITransactionKey? key, CancellationToken cancellation)
 {
     private const double ShortestHoldMs = 500;
     private const int MaxAttemptsInLane = 8;
@@ -80,8 +81,27 @@ internal sealed class TransactionRunner<T>(
         }
     }
 
+    /// <summary>Runs the body on the replies of an earlier run. No entity is read or changed.</summary>
+    public async Task<(T? Result, ExceptionDispatchInfo? Failure)> ReplayAsync(CallJournal journal)
+    {
+        var attempt = new EntityTransaction(entities, new Hold(), _deadline, cancellation) { Journal = journal };
+        try
+        {
+            return await RunBodyAsync(attempt, isOnCallersThread: false).ConfigureAwait(false);
+        }
+        finally
+        {
+            attempt.Release();
+        }
+    }
+
     /// <summary>An attempt that holds entities must not wait in the lane, whose round may wait for them.</summary>
-    private EntityTransaction BeginAttempt(Hold hold) => new(entities, hold, _deadline, cancellation) { MayJoinLane = hold.DurationMs == 0 };
+    private EntityTransaction BeginAttempt(Hold hold) =>
+        new(entities, hold, _deadline, cancellation)
+        {
+            MayJoinLane = hold.DurationMs == 0,
+            Journal = key?.NewJournal(),
+        };
 
     /// <param name="mayGoAhead">Whether to return null at once for a key that looks unused. The attempt then waits for the read.</param>
     private async Task<CallReply?> FindFirstReplyAsync(EntityTransaction attempt, bool mayGoAhead)
@@ -186,19 +206,7 @@ internal sealed class TransactionRunner<T>(
     {
         EntityCopy[] seen = attempt.End(keepsChanges: failure is null);
         EntityCopy.LinkErasures(seen);
-        if (key is null)
-        {
-            return new Offer(seen, Receipt: null);
-        }
-
-        // Whatever the body has made of a filter's refusal, the key stays free unless something changes.
-        if (attempt.WasRefusedByFilter && Array.TrueForAll(seen, copy => copy.Commit!.Outcomes.Count == 0))
-        {
-            return new Offer(seen, key.ToStep(new CallReply { Kind = ReplyKind.Failed }, seen));
-        }
-
-        CallReply reply = failure is null ? new CallReply { Json = Encode(result) } : Outcomes.ReplyOf(failure.SourceException);
-        return new Offer(seen, key.ToStep(reply, seen));
+        return new Offer(seen, key?.ToStep(attempt, seen, failure?.SourceException, () => Encode(result)));
     }
 
     private async Task<bool> TryCommitAsync(Offer offer, Seat? seat)

@@ -76,6 +76,14 @@ internal sealed class EntityType
         EditedTypes.OfProcess?.Watch(entity);
         Process = ProcessType.Of(entity, State);
         Collections = CollectionType.DeclaredBy(entity);
+        Rules = new TypeRules
+        {
+            Name = name,
+            IsSharedByTenants = entity.IsDefined(typeof(SharedByTenantsAttribute)),
+            Collections = { Collections.Keys.Order(StringComparer.Ordinal) },
+            RemovedCollections =
+                { entity.GetCustomAttributes<RemovedMemberAttribute>().Select(removed => removed.Name) },
+        };
         _create = ActivatorUtilities.CreateFactory(entity, []);
         _needsServices = entity.GetConstructors().Any(each => each.GetParameters().Length > 0);
         const BindingFlags All = BindingFlags.Instance | BindingFlags.Static | BindingFlags.FlattenHierarchy | BindingFlags.Public | BindingFlags.NonPublic;
@@ -117,8 +125,8 @@ internal sealed class EntityType
 
     public bool IsProcess => Process is not null;
 
-    /// <summary>Whether a node has confirmed the name of a type without code.</summary>
-    public bool IsKnownToNodes { get; set; }
+    /// <summary>Empty without code.</summary>
+    public TypeRules Rules { get; } = new();
 
     public TypeSchema Schema { get; }
 
@@ -301,6 +309,16 @@ internal sealed class EntityType
             throw NoHandler(message.Name);
         }
 
+        if (services.Entities?.Names is { } names)
+        {
+            names.ThrowIfRefused(this);
+            if (stored.Items is { } items && StoredNames.HasUndeclared(Rules, items.Names))
+            {
+                await names.RequireCollectionsAsync(Rules, id, [.. items.Names]).ConfigureAwait(false);
+                await services.Flows.SwitchThread();
+            }
+        }
+
         Handler handler = HandlerNamed(message.Name);
         object request;
         WorkingState state;
@@ -318,6 +336,7 @@ internal sealed class EntityType
             Copies = copies,
             Entities = services.Entities,
             Logger = services.Flows.Logger,
+            Tenants = services.Tenants,
             Cause = message.Context,
             Source = services.Source,
             Items = stored.Items ?? EntityItems.None,

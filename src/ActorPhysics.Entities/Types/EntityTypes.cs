@@ -24,6 +24,9 @@ internal sealed class EntityTypes
 
     public CronWarnings CronWarnings { get; } = new();
 
+    /// <summary>The types whose data no code needs any more.</summary>
+    public HashSet<string> Removed { get; } = new(StringComparer.Ordinal);
+
     public SubjectWarnings SubjectWarnings { get; } = new();
 
     public ClockWarnings ClockWarnings { get; } = new();
@@ -50,6 +53,12 @@ internal sealed class EntityTypes
         return _all.Find(each => each.Name == name || each.Class == entity) is { } taken
             ? throw new ArgumentException($"{taken.Class.Name} is registered as '{taken.Name}' already.", nameof(name))
             : Describe(entity, name);
+    }
+
+    public void AddRemoved(string name)
+    {
+        RequireName(name);
+        Removed.Add(name);
     }
 
     public void AddSchedule(string name, DeclaredSchedule schedule)

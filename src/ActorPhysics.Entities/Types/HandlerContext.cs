@@ -65,6 +65,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public ILogger? Logger { get; init; }
 
+    public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
+
     public ulong NowMs => (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
 
     /// <param name="message">Null deletes the entity.</param>
@@ -263,6 +265,15 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         return question;
     }
 
+    /// <exception cref="RefusedException">The receiver belongs to another tenant.</exception>
+    public void RequireReach(EntityType receiver, string to)
+    {
+        if (Tenants.KeepsApart && !receiver.Rules.IsSharedByTenants)
+        {
+            Tenants.RequireReach(type.Rules.IsSharedByTenants ? null : id, receiver.Name, Names.RequireId(to));
+        }
+    }
+
     public void CancelCall(string name) => Outcome.Sends.Add(new Send { Cancel = name });
 
     public Message Encode(EntityType receiver, object message)
@@ -275,6 +286,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     private PreparedSend Prepare(Type entity, string to, object message)
     {
         EntityType target = type.Types.Require(entity);
+        RequireReach(target, to);
         var send = new Send
         {
             Entity = target.KeyOf(to),

@@ -81,7 +81,11 @@ internal sealed class HandlerRun(
     private ValueTask FilterAsync(IEntityFilter[] filters, Entity entity)
     {
         _flow.Filters = filters;
-        var invocation = new EntityInvocation(context.Type.Name, context.Id, request, services.Cause == HandlerCause.Client);
+        var invocation =
+            new EntityInvocation(context.Type.Name, context.Id, request, services.Cause == HandlerCause.Client)
+        {
+            IsSharedByTenants = context.Type.Rules.IsSharedByTenants,
+        };
         return new FilterChain(filters, invocation, () => HandleAsync(entity)).RunAsync();
     }
 

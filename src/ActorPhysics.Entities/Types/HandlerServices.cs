@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Wire.Protos.Entities;
 using Microsoft.Extensions.DependencyInjection;
@@ -36,6 +37,8 @@ internal sealed record HandlerServices(IServiceProvider? Application, TimeProvid
     public WaitEnds? WaitEnds { get; init; }
 
     public bool HasFilters { get; } = Application?.GetService<IServiceProviderIsService>()?.IsService(typeof(IEntityFilter)) == true;
+
+    public TenantRule Tenants { get; } = Application?.GetService<TenantRule>() ?? TenantRule.ByConvention;
 
     public object? GetService(Type serviceType) => serviceType == typeof(TimeProvider) ? Time : Application?.GetService(serviceType);
 

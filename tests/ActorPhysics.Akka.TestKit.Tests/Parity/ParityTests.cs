@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using ActorPhysics.Entities;
@@ -62,7 +63,8 @@ public sealed class ParityTests(ParityHosts hosts) : IClassFixture<ParityHosts>
         Assert.Empty(ServicesOf(hosts.Node).Except(ServicesOf(hosts.InMemory)));
 
         static IEnumerable<Type> ServicesOf(WebApplication app) =>
-            app.Services.GetRequiredService<IServiceCollection>().Select(each => each.ServiceType).Where(type => type.IsVisible);
+            app.Services.GetRequiredService<IServiceCollection>().Select(each => each.ServiceType)
+                .Where(type => type.IsVisible && !type.IsDefined(typeof(ExperimentalAttribute), inherit: false));
     }
 
     [Fact]

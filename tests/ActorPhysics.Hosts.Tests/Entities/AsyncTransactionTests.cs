@@ -376,7 +376,8 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         var logged = new TaskCompletionSource<string>();
         await using ServiceProvider services =
             new ServiceCollection().AddSingleton<ILoggerFactory>(_ => new AsyncHandlerTests.Log(logged)).BuildServiceProvider();
-        var entities = new EntityClient(await node.Cluster.ConnectAsync(), machines => machines.AddEntity<Scripted>("wallet"), services);
+        EntityClient entities = EntityCluster.OfOtherBuild(
+            await node.Cluster.ConnectAsync(), machines => machines.AddEntity<Scripted>("wallet"), services);
         using var cancellation = new CancellationTokenSource();
         var gate = new TaskCompletionSource();
         var waiting = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,5 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
@@ -18,6 +20,11 @@ internal static class EntityCluster
                 _ => Task.FromResult(new Receipt("ok")),
             }),
         };
+
+    /// <summary>Stands for the client of a node with another build, whose transactions run its own handlers.</summary>
+    internal static EntityClient OfOtherBuild(
+        ActorPhysicsClient connection, Action<StateMachineRegistry> register, IServiceProvider? services = null) =>
+        new(connection, EntityTypes.RegisteredBy(register), services, hasNodeCode: true);
 
     /// <summary>Follows an entity until its state is as wanted.</summary>
     internal static async Task<WalletState?> UntilAsync(EntityClient entities, string id, Func<WalletState?, bool> isWanted)

@@ -45,7 +45,7 @@ internal sealed class OneNodeService : IAsyncDisposable
 
         if (host == "memory")
         {
-            builder.Services.UseActorPhysicsInMemory();
+            builder.Services.UseActorPhysicsInMemory().AllowRealSystems("card", "raw");
         }
 
         App = builder.Build();

@@ -266,6 +266,8 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
                     .Add("late", (delivery, cancellation) => (delivery.Attempt == 1 ? down : web).DeliverAsync(delivery, cancellation))
                     .AddService<Debit, string>("wallets", (debit, _, cancellation) => UseWalletAsync(debit.Script, cancellation))
                     .AddWebService("web", address)
+                    .SetPolicy("web", new DestinationPolicy { ProxyRetries = false })
+                    .SetPolicy("late", new DestinationPolicy { ProxyRetries = false })
                     .AddWebService<Debit, string>("snake", address, SnakeCase)
                     .AddService<Debit, string>("careless", (debit, _, _) => ForgetAwaitAsync(debit.Script))
                     .AddService<Debit, string>("debits", (_, _, _) => Task.FromResult("debit"))
@@ -318,7 +320,8 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
 
         private async Task<string> UseWalletAsync(string script, CancellationToken cancellation)
         {
-            EntityClient entities = _cluster.EntitiesOf(1);
+            // A retry skips steps, and so sends another request in the first one's place.
+            EntityClient entities = _cluster.EntitiesOf(1).WithoutAutomaticKeys();
             bool isFirst = Attempts.AddOrUpdate(script, 1, (_, before) => before + 1) == 1;
             foreach (string step in script.Split(", ").Skip(isFirst ? 0 : 2))
             {

@@ -33,6 +33,9 @@ public sealed class ReadTripTests
         EntityStates<JarState> jars = world.Client.States<JarState>();
         world.Await(() => jars.FindAsync(state => state.Beans, 1));
 
+        // The client still knows the leaders from before the world moved them.
+        world.Await(() => world.Client.Get<Jar>(world.NewId(Name, shard: 0)).AskAsync(new AddBean()));
+
         Assert.Equal(1, world.Count(() => jar.AskAsync(new CountBeans())));
         Assert.Equal(1, world.Count(() => jar.AskAsync(new CountBeans(Twist.ReadsItem))));
         Assert.Equal(1, world.Count(() => jar.AskOrRefusalAsync(new CountBeans(Twist.Refuses))));

@@ -157,7 +157,8 @@ internal sealed class TripWorld(StagedWorld stage)
             MoveLeader(shard, shard % Size);
         }
 
-        stage.Pass(TimeSpan.FromSeconds(1));
+        // A read that meets a heartbeat on its way waits for that, so the counts depend on this offset.
+        stage.Pass(TimeSpan.FromMilliseconds(1030));
     }
 
     private sealed class Application(SpaceRun run, StateMachineRegistry machines, EffectDeliverers effects, IServiceProvider? services)

@@ -76,8 +76,9 @@ internal static class Receipts
         bool isKept = kind != ReceiptKind.Expiring;
 
         // A failure does not use the key up: the request may work once the bug is fixed.
-        if (!origin.Receipt.IsEmpty && reply.Kind != ReplyKind.Failed)
+        if (!origin.Receipt.IsEmpty && reply is { Kind: not ReplyKind.Failed, LeavesKeyFree: false })
         {
+            ulong keyLifetime = AutomaticReceipts.LifetimeOf(origin.Receipt.Span, context.MachineVersion);
             long before = tables.Store.Count;
             ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && HasData(reply) ? tables.Clock : 0;
             var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
@@ -95,11 +96,13 @@ internal static class Receipts
             }
 
             bool isMessage = origin.Receipt[0] == 'm';
-            receipt.KeptThrough = tables.TestClock is not null && !isMessage ? now.UnixMilliseconds + KeyLifetimeMs : 0;
+            receipt.KeptThrough = tables.TestClock is not null && !isMessage ? now.UnixMilliseconds + keyLifetime : 0;
             tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), receipt);
             if (tables.Store.Count > before && receipt.KeptThrough == 0 && !isKept)
             {
-                ulong lifetime = TransactionResults.IsLink(origin.Receipt.Span, context) ? TransactionResults.LinkLifetimeMs : KeyLifetimeMs;
+                ulong lifetime = TransactionResults.IsLink(origin.Receipt.Span, context)
+                    ? 2 * keyLifetime
+                    : keyLifetime;
                 ulong expiry = Math.Max(origin.SentAt, now.UnixMilliseconds) + lifetime + 1;
                 tables.Sweeps.Add(EntityKeys.Timed(EntityTable.Sweeps, expiry, entity, origin.Receipt.Span));
                 TransactionResults.NoteStored(tables, context, entity, reply, expiry);

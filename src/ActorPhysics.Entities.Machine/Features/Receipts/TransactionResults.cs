@@ -38,9 +38,16 @@ internal static class TransactionResults
     /// <param name="unique">A key may be used again while its former links last.</param>
     public static Outcome OutcomeOf(ResultLink link, ulong unique) => new()
     {
-        Origin = new Origin { Receipt = ByteString.CopyFrom([(byte)'t', .. StreamKeys.Number((long)unique)]) },
+        Origin = new Origin
+        {
+            Receipt = ByteString.CopyFrom([(byte)'t', .. StreamKeys.Number((long)unique), .. SuffixOf(link)]),
+        },
         Reply = new CallReply { Json = link.ToByteString() },
     };
+
+    /// <summary>A link lasts twice as long as its result, so its name says which kind of key that has.</summary>
+    private static ReadOnlySpan<byte> SuffixOf(ResultLink link) =>
+        link.Shared.Span is [AutomaticReceipts.OfWork, ..] ? link.Shared.Span[..1] : [];
 
     public static bool IsLink(ReadOnlySpan<byte> receipt, in ApplyContext context) =>
         receipt is [(byte)'t', ..] && context.MachineVersion >= EntityRequests.TombstoneVersion;

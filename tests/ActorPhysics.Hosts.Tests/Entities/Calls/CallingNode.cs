@@ -31,7 +31,8 @@ public sealed class CallingNode : IAsyncLifetime
         _cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
         {
             Machines = (_, machines) => machines.AddEntity<Caller>("caller"),
-            Effects = (_, effects) => effects.Add(Destination, DeliverAsync).Add(Proxy, DeliverAsync).SetPolicy(Proxy, new() { ProxyRetries = true }),
+            Effects = (_, effects) => effects.Add(Destination, DeliverAsync).Add(Proxy, DeliverAsync)
+                .SetPolicy(Destination, new() { ProxyRetries = false }),
         }.StartAsync();
         await _cluster.UntilEntitiesAreCurrentAsync();
 

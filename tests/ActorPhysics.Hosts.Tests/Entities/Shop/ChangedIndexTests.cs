@@ -147,7 +147,8 @@ public sealed class ChangedIndexTests
 
     private static async Task<EntityClient> ClientAsync<T>(HostCluster cluster)
         where T : class, new() =>
-        new EntityClient(await cluster.ConnectAsync(), machines => machines.AddEntity<Holder<T>>("job")).WithTimeout(Customers.Patience);
+        EntityCluster.OfOtherBuild(await cluster.ConnectAsync(), machines => machines.AddEntity<Holder<T>>("job"))
+            .WithTimeout(Customers.Patience);
 
     /// <summary>A transaction runs the handler of the client's build.</summary>
     private static Task PutAsync<T>(EntityClient entities, string id, T state)

@@ -1,6 +1,8 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
@@ -45,10 +47,17 @@ public sealed class FrontEndTests
         await Assert.ThrowsAsync<InvalidOperationException>(() => front.States<CustomerState>("customer").DropUndeclaredIndexesAsync());
         Assert.Contains("needs the name of the type", Assert.Throws<EntityException>(() => front.States<CustomerState>()).Message);
 
-        static Task RenameAsync(EntityClient entities) => entities.TransactAsync(each => each.Get<Customer>("a").AskAsync(new Rename("Old rules")));
+        // A client of release 0.6.0 that has the entity's code loads in this way.
+        var load = new EntityCall { Key = ByteString.CopyFromUtf8("customer/a"), Load = new Hold() };
+        var refusal = await Assert.ThrowsAsync<RequestRefusedException>(
+            async () => await front.Caller.SendAsync(load, Customers.Patience, default));
+        Assert.Contains("only on its nodes", refusal.Message);
+
+        static Task RenameAsync(EntityClient entities, string name) =>
+            entities.TransactAsync(each => each.Get<Customer>("a").AskAsync(new Rename(name)));
         var withCode = new EntityClient(await cluster.ConnectAsync(), machines => machines.AddEntity<Customer>("customer"));
-        Assert.Contains("only on its nodes", (await Assert.ThrowsAsync<RequestRefusedException>(() => RenameAsync(withCode))).Message);
-        Assert.Equal("Anne", (await front.States<CustomerState>("customer").GetAsync("a"))!.Name);
-        await RenameAsync(cluster.EntitiesOf(1));
+        await RenameAsync(withCode, "Annie");
+        Assert.Equal("Annie", (await front.States<CustomerState>("customer").GetAsync("a"))!.Name);
+        await RenameAsync(cluster.EntitiesOf(1), "Ann");
     }
 }

@@ -108,7 +108,8 @@ public sealed class QueryTests
             var query = ActorPhysics.Entities.Calls.EntityCounts.Query(TimeProvider.System);
             var shards =
                 await entities.Caller.Space.ReadShardsAsync(Core.Space.KeyRange.All, query, Client.ReadLevel.Strong, Customers.Patience, default);
-            return shards.SelectMany(shard => Catalog.Parser.ParseFrom(shard.Reply.Result.Span).Rows).All(type => type.Indexes.Count == 2);
+            return shards.SelectMany(shard => Catalog.Parser.ParseFrom(shard.Reply.Result.Span).Rows)
+                .Where(type => type.Name.Span[0] != '$').All(type => type.Indexes.Count == 2);
         });
         Assert.Empty(await items.DropUndeclaredIndexesAsync());
         Assert.Equal(cheapest, await IdsAsync(items.Where(item => item.Price < 7000)));

@@ -124,7 +124,8 @@ public sealed class TwoBuildsTests(TwoBuildsTests.EarlierNode node) : IClassFixt
 
     private async Task<EntityClient> LaterAsync<T>(string type)
         where T : class, new() =>
-        new EntityClient(await node.Cluster.ConnectAsync(), machines => machines.AddEntity<Holder<T>>(type)).WithTimeout(Customers.Patience);
+        EntityCluster.OfOtherBuild(await node.Cluster.ConnectAsync(), machines => machines.AddEntity<Holder<T>>(type))
+            .WithTimeout(Customers.Patience);
 
     public sealed class Unindexed
     {

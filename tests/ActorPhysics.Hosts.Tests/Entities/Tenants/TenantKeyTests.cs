@@ -65,7 +65,7 @@ public sealed class TenantKeyTests(Books books)
     [Fact]
     public async Task A_declared_tenant_has_its_own_keys_whatever_its_name_and_its_ids()
     {
-        Connect(services => services.UseTenantValue("shop"));
+        Connect(services => services.UseTenantValue("shop", separator: null));
 
         Assert.Equal("all has 5", await TransactAsync("shop=acme", "all"));
         Assert.Equal("all has 10", await TransactAsync("shop=bolt", "all"));
@@ -78,7 +78,7 @@ public sealed class TenantKeyTests(Books books)
     public async Task A_repeat_across_the_declaration_of_the_tenant_does_not_run_again(string name, string expected)
     {
         await TransactAsync($"{name}=acme", "acme");
-        Connect(services => services.UseTenantValue(name));
+        Connect(services => services.UseTenantValue(name, separator: null));
 
         Assert.Equal(expected, await TransactAsync($"{name}=acme", "acme"));
     }
@@ -117,7 +117,7 @@ public sealed class TenantKeyTests(Books books)
         Assert.True(logged.Task.IsCompleted);
 
         // It may be another tenant's.
-        Connect(services => services.UseTenantValue("tenant"));
+        Connect(services => services.UseTenantValue("tenant", separator: null));
         Assert.Equal(KeyReused, await TransactAsync("tenant=acme", "acme"));
         Assert.Equal("first", await TransactAsync("", "acme"));
     }

@@ -1,0 +1,33 @@
+using ActorPhysics.Wire.Machines;
+
+namespace ActorPhysics.Entities.Machine;
+
+/// <summary>The receipts of keys that the runtime derives. See docs/design/automatic-keys.md.</summary>
+internal static class AutomaticReceipts
+{
+    /// <summary>Begins the name of a receipt whose key comes from an HTTP request.</summary>
+    public const byte OfRequest = (byte)'h';
+
+    /// <summary>
+    /// Begins the name of one whose key comes from an event or a call, and ends that of a link to it.
+    /// </summary>
+    public const byte OfWork = (byte)'w';
+
+    // A consumer can be stuck, and a dead letter can wait, for far longer than a day. This decides replicated state.
+    private const ulong WorkLifetimeMs = 30 * Receipts.KeyLifetimeMs;
+
+    public static ulong LifetimeOf(ReadOnlySpan<byte> receipt, int machineVersion) =>
+        machineVersion >= EntityRequests.SafeDefaultsVersion && IsOfWork(receipt)
+            ? WorkLifetimeMs
+            : Receipts.KeyLifetimeMs;
+
+    /// <summary>
+    /// Whether a call that has changed nothing runs again in a repeat. An HTTP client gets its first refusal again,
+    /// whereas background work is repeated in order to get another reply.
+    /// </summary>
+    public static bool LeavesKeyFree(ReadOnlySpan<byte> receipt, bool isRefused) =>
+        receipt is [OfWork, ..] || (receipt is [OfRequest, ..] && !isRefused);
+
+    private static bool IsOfWork(ReadOnlySpan<byte> receipt) =>
+        receipt is [OfWork, ..] || (receipt is [(byte)'t', .. var link, OfWork] && link.Length == sizeof(ulong));
+}

@@ -1,0 +1,220 @@
+using System.Security.Claims;
+using ActorPhysics.Entities;
+using ActorPhysics.Testing;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorPhysics.Akka.Testing.Tests.Keys;
+
+/// <summary>No route here passes its context or a key.</summary>
+public sealed class RequestKeyTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Each_call_and_transaction_of_a_repeated_request_takes_effect_once(bool usesMiddleware)
+    {
+        await using WebService service = await StartAsync(usesMiddleware, async (EntityClient entities) => (long[])
+        [
+            await entities.AddAsync("a", 10),
+            await entities.AddAsync("a", 10),
+            .. await Task.WhenAll(
+                entities.MoveAsync("a", "b", 1), entities.MoveAsync("a", "b", 1), entities.MoveAsync("a", "c", 1)),
+        ]);
+
+        Assert.Equal("200 [10,20,1,2,1]", await PostAsync(service, "k"));
+        Assert.Equal("200 [10,20,1,2,1]", await PostAsync(service, "k"));
+        Assert.Equal(17, await service.Entities.CentsAsync("a"));
+        Assert.Equal("200 [27,37,3,4,2]", await PostAsync(service, "other"));
+        await PostAsync(service, key: null);
+        Assert.Equal(51, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task Copies_of_a_request_that_race_count_once()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+            await entities.AddAsync("a", 10) + await entities.MoveAsync("a", "b", 10));
+
+        string[] replies = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => PostAsync(service, "k")));
+
+        Assert.All(replies, reply => Assert.Equal("200 20", reply));
+        Assert.Equal(10, await service.Entities.CentsAsync("b"));
+    }
+
+    [Theory]
+    [InlineData("?order=2", "{}", "sub=anna")]
+    [InlineData("?order=1", """{"article":"tea"}""", "sub=anna")]
+    [InlineData("?order=1", "{}", "sub=anna idp=other")]
+    public async Task Another_request_under_the_key_is_not_paid_by_the_first(string query, string body, string claims)
+    {
+        await using WebService service =
+            await StartAsync(true, (Basket _, EntityClient entities) => entities.AddAsync("a", 10));
+
+        Assert.Equal("200 10", await PostAsync(service, "k", "?order=1", "{}", "sub=anna"));
+        Assert.StartsWith("422", await PostAsync(service, "k", query, body, claims), StringComparison.Ordinal);
+        Assert.Equal("200 20", await PostAsync(service, "k", query, body, "sub=ben"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_request_that_the_endpoint_builds_anew_is_refused_and_not_done_twice(bool isTransaction)
+    {
+        int runs = 0;
+        await using WebService service = await StartAsync(true, (EntityClient entities) =>
+        {
+            var add = new Add(++runs);
+            return isTransaction ? entities.TransactAsync(each => each.Get<Purse>("a").AskAsync(add))
+                : entities.Get<Purse>("a").AskAsync(add);
+        });
+
+        Assert.Equal("200 1", await PostAsync(service, "k"));
+        Assert.StartsWith("422", await PostAsync(service, "k"), StringComparison.Ordinal);
+        Assert.Equal(1, await service.Entities.CentsAsync("a"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_repeat_gets_the_first_refusal(bool isTransaction)
+    {
+        await using WebService service =
+            await StartAsync(true, (EntityClient entities) => isTransaction
+                ? entities.MoveAsync("a", "b", 5)
+                : entities.AddAsync("a", -5));
+
+        Assert.StartsWith("409", await PostAsync(service, "k"), StringComparison.Ordinal);
+        await service.Entities.AddAsync("a", 100);
+
+        Assert.Contains("Too little.", await PostAsync(service, "k"), StringComparison.Ordinal);
+        Assert.Equal(100, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task A_read_under_a_key_sees_the_present_state()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+            await entities.Get<Purse>("a").AskAsync(new Peek())
+                + await entities.TransactAsync(each => each.Get<Purse>("a").AskAsync(new Peek())));
+
+        Assert.Equal("200 0", await PostAsync(service, "k"));
+        await service.Entities.AddAsync("a", 1);
+
+        Assert.Equal("200 2", await PostAsync(service, "k"));
+    }
+
+    [Fact]
+    public async Task A_repeated_transaction_sets_the_variables_and_returns_the_result_that_could_not_be_stored()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        {
+            string? refusal = null;
+            Func<long> result = await entities.TransactAsync<Func<long>>(async transaction =>
+            {
+                refusal = (await transaction.Get<Purse>("a").AskOrRefusalAsync(new Add(-5))).Refusal?.Message;
+                long cents = await transaction.Get<Purse>("a").AskAsync(new Add(7));
+                return () => cents;
+            });
+            return $"{refusal} {result()}";
+        });
+
+        Assert.Equal("200 Too little. 7", await PostAsync(service, "k"));
+        Assert.Equal("200 Too little. 7", await PostAsync(service, "k"));
+    }
+
+    [Fact]
+    public async Task A_task_that_outlives_its_request_still_has_the_key()
+    {
+        var release = new TaskCompletionSource();
+        List<Task<long>> left = [];
+        await using WebService service =
+            await StartAsync(true, (EntityClient entities) => left.Add(Task.Run(async () =>
+        {
+            await release.Task;
+            return await entities.AddAsync("a", 10);
+        })));
+
+        await PostAsync(service, "k", claims: "sub=anna");
+        await PostAsync(service, "k", claims: "sub=anna");
+        release.SetResult();
+
+        long[] replies = await Task.WhenAll(left);
+        Assert.Equal([10, 10], replies);
+    }
+
+    [Fact]
+    public async Task An_erasure_removes_the_replies_of_a_transaction_and_keeps_it_from_running_again()
+    {
+        await using WebService service =
+            await StartAsync(true, (EntityClient entities) => entities.MoveAsync("a", "b", 5));
+        await service.Entities.AddAsync("a", 100);
+        Assert.Equal("200 5", await PostAsync(service, "k"));
+
+        await service.Entities.Get<Purse>("b").AskAsync(new Wipe());
+        await service.Services.WaitForOwedWorkAsync(timeout: Eventually.Patience);
+
+        Assert.StartsWith("504", await PostAsync(service, "k"), StringComparison.Ordinal);
+        Assert.Equal(95, await service.Entities.CentsAsync("a"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_key_that_has_made_an_id_cannot_change_that_entity_once_its_receipts_are_gone(
+        bool passesContext)
+    {
+        await using WebService service = await StartAsync(true, (HttpContext http, EntityClient entities) =>
+        {
+            EntityRef purse = entities.Get<Purse>($"{http.RepeatableId()}");
+            return passesContext
+                ? purse.AskAsync(new Add(1), http)
+                : purse.AskAsync(new Add(1), cancellation: http.RequestAborted);
+        });
+
+        Assert.Equal("200 1", await PostAsync(service, "k"));
+        service.Time.Advance(TimeSpan.FromHours(23));
+        Assert.Equal("200 1", await PostAsync(service, "k"));
+        service.Time.Advance(TimeSpan.FromDays(2));
+
+        Assert.StartsWith("422", await PostAsync(service, "k"), StringComparison.Ordinal);
+        Assert.Equal("200 1", await PostAsync(service, "new"));
+    }
+
+    private static Task<WebService> StartAsync(bool usesMiddleware, Delegate endpoint) => WebService.StartAsync(
+        physics => physics.AddEntity<Purse>("purse"),
+        app =>
+        {
+            if (usesMiddleware)
+            {
+                app.UseActorPhysics();
+            }
+
+            app.Use((http, next) =>
+            {
+                Claim[] claims =
+                    [.. $"{http.Request.Headers["Claims"]}".Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                    .Select(each => each.Split('=')).Select(each => new Claim(each[0], each[1]))];
+                http.User = new ClaimsPrincipal(new ClaimsIdentity(claims, claims is [] ? null : "test"));
+                return next(http);
+            });
+            app.MapPost("/", endpoint);
+        });
+
+    private static async Task<string> PostAsync(
+        WebService service, string? key, string query = "", string body = "{}", string claims = "")
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"/{query}");
+        request.Content = new StringContent(body, null, "application/json");
+        request.Headers.Add("Claims", claims);
+        if (key is not null)
+        {
+            request.Headers.Add("Idempotency-Key", key);
+        }
+
+        using HttpResponseMessage response = await service.Http.SendAsync(request);
+        return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}";
+    }
+
+    public sealed record Basket(string? Article = null);
+}

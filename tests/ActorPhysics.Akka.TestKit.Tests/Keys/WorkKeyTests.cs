@@ -1,0 +1,185 @@
+using ActorPhysics.Effects;
+using ActorPhysics.Entities;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Akka.Testing.Tests.Keys;
+
+/// <summary>The calls of a destination's function and of a consumer, which run again after a failure.</summary>
+public sealed class WorkKeyTests
+{
+    private static readonly TimeSpan RetryPause = TimeSpan.FromHours(1);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Retries_repeat_no_call_or_transaction_also_after_days(bool isOwnDeliverer)
+    {
+        await using WebService service = await StartAsync(isOwnDeliverer, async (entities, attempt) =>
+        {
+            await entities.AddAsync("a", 10);
+            await entities.AddAsync("a", 10);
+            await entities.MoveAsync("a", "b", 5);
+            FailBefore(4, attempt);
+        });
+
+        await RetryAsync(service, times: 3, TimeSpan.FromDays(3));
+
+        Assert.Equal((15, 5), (await service.Entities.CentsAsync("a"), await service.Entities.CentsAsync("b")));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_retry_may_make_its_steps_in_another_order_and_add_new_ones(bool areTransactions)
+    {
+        await using WebService service = await StartAsync(false, async (entities, attempt) =>
+        {
+            foreach (int cents in attempt == 1 ? (int[])[0, 1, 10] : [10, 1, 0, 100])
+            {
+                await (areTransactions ? entities.TransactAsync(each => each.Get<Purse>("a").AskAsync(new Add(cents)))
+                    : entities.AddAsync("a", cents));
+            }
+
+            FailBefore(2, attempt);
+        });
+
+        Assert.Single(await RetryAsync(service, times: 1, RetryPause));
+        Assert.Equal(111, await service.Entities.CentsAsync("a"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_retry_that_sends_something_else_in_the_same_place_is_refused_with_the_line_to_write(
+        bool isTransaction)
+    {
+        await using WebService service = await StartAsync(false, async (entities, attempt) =>
+        {
+            await (isTransaction ? entities.TransactAsync(each => each.Get<Purse>("a").AskAsync(new Add(attempt)))
+                : entities.AddAsync("a", attempt));
+            FailBefore(2, attempt);
+        });
+
+        List<WorkFailure> failures = await RetryAsync(service, times: 1, RetryPause);
+
+        Assert.Contains("WithoutAutomaticKeys", failures[^1].Exception!.Message, StringComparison.Ordinal);
+        Assert.Equal(1, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task A_call_of_another_type_or_without_automatic_keys_takes_effect_in_a_retry()
+    {
+        await using WebService service = await StartAsync(false, async (entities, attempt) =>
+        {
+            await (attempt == 1 ? entities.AddAsync("a", 1) : entities.Get<Purse>("a").AskAsync(new Put(10)));
+            await entities.WithoutAutomaticKeys().AddAsync("a", 100);
+            FailBefore(2, attempt);
+        });
+
+        await RetryAsync(service, times: 1, RetryPause);
+
+        Assert.Equal(211, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task A_retry_gets_past_a_refusal_although_a_later_call_has_taken_effect()
+    {
+        await using WebService service = await StartAsync(false, async (entities, _) =>
+        {
+            Task both = Task.WhenAll(entities.AddAsync("a", -5), entities.AddAsync("a", 7));
+            await both.ContinueWith(ended => ended.IsFaulted
+                ? throw new IOException("Later.")
+                : 0, TaskScheduler.Default);
+        });
+
+        await RetryAsync(service, times: 1, RetryPause);
+
+        Assert.Equal(2, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task A_retry_that_goes_on_from_a_checkpoint_repeats_nothing_and_loses_nothing()
+    {
+        await using WebService service = await WebService.StartAsync(
+            physics => physics.AddEntity<Purse>("purse"),
+            services: services =>
+                services.ReplaceDestinations(effects => effects.AddService<Notify>("outside", async (_, attempt) =>
+            {
+                await attempt.Entities.AddAsync("a", 100);
+                for (int done = attempt.ReadCheckpoint<int>(); done < 4; done++)
+                {
+                    await attempt.Entities.AddAsync("a", 1);
+                    FailBefore(done == 2 ? 2 : 0, attempt.Number);
+                    await attempt.SaveCheckpointAsync(done + 1);
+                }
+            })));
+
+        Assert.Single(await RetryAsync(service, times: 1, RetryPause));
+        Assert.Equal(104, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task Each_consumer_applies_each_event_once_although_it_fails_after_its_calls()
+    {
+        int runs = 0;
+        await using WebService service = await WebService.StartAsync(
+            physics => physics.AddEntity<Purse>("purse"),
+            services: services => services.AddEventConsumer<Announced>("purse", "one", HandleAsync)
+                .AddEventConsumer<Announced>("purse", "two", HandleAsync));
+
+        await service.Entities.Get<Purse>("x").AskAsync(new Announce());
+        await service.Entities.Get<Purse>("x").AskAsync(new Announce());
+        await service.Entities.Get<Purse>("y").AskAsync(new Announce());
+        await Eventually.HoldsAsync(() => Task.FromResult(Volatile.Read(ref runs) == 8), () => $"{runs} runs");
+
+        Assert.Equal((54, 6), (await service.Entities.CentsAsync("a"), await service.Entities.CentsAsync("b")));
+
+        async Task HandleAsync(
+            EntityEvent<Announced> happened, IServiceProvider services, CancellationToken cancellation)
+        {
+            EntityClient entities = services.GetRequiredService<EntityClient>();
+            await entities.AddAsync("a", 10);
+            await entities.MoveAsync("a", "b", 1);
+            FailBefore(3, Interlocked.Increment(ref runs));
+        }
+    }
+
+    private static void FailBefore(int last, int attempt)
+    {
+        if (attempt < last)
+        {
+            throw new IOException("The line is down.");
+        }
+    }
+
+    private static Task<WebService> StartAsync(bool isOwnDeliverer, Func<EntityClient, int, Task> function) =>
+        WebService.StartAsync(
+        physics => physics.AddEntity<Purse>("purse").ConfigureEffects((effects, services) =>
+        {
+            effects.SetPolicy("outside", new DestinationPolicy { MinBackoff = RetryPause, MaxBackoff = RetryPause });
+            _ = isOwnDeliverer
+                ? effects.Add("outside", async (delivery, _) =>
+                {
+                    await function(services.GetRequiredService<EntityClient>(), (int)delivery.Attempt);
+                    return DeliveryResult.Delivered;
+                })
+                : effects.AddService<Notify>("outside", (_, attempt) => function(attempt.Entities, attempt.Number));
+        }),
+        services: services => services.AllowRealSystems("outside"));
+
+    private static async Task<List<WorkFailure>> RetryAsync(WebService service, int times, TimeSpan pause)
+    {
+        await service.Entities.Get<Purse>("caller").AskAsync(new Notify());
+        List<WorkFailure> failures =
+            [.. await service.Services.WaitForOwedWorkAsync(allowFailures: true, Eventually.Patience)];
+        for (int i = 0; i < times; i++)
+        {
+            service.Time.Advance(pause + TimeSpan.FromMinutes(1));
+            failures.AddRange(await service.Services.WaitForOwedWorkAsync(allowFailures: true, Eventually.Patience));
+        }
+
+        return failures;
+    }
+}
