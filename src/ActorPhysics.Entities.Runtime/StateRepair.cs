@@ -130,6 +130,10 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         return (outcome, new StoredState(after, Items: Repair.PutBack is null ? before.Items : null));
     }
 
+    /// <summary>Some editors save an accent as a combining character. Without ICU, <c>IsNormalized</c> misses that.</summary>
+    private static bool MayBeMistyped(string id) =>
+        id.Trim().Length != id.Length || id.AsSpan().ContainsAnyInRange('\u0300', '\u036f');
+
     private static string TextOf(ulong time) => ArchiveTime.Text(new LogTime(time));
 
     /// <summary>
@@ -257,7 +261,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             return type.Save(id, unstarted, unstarted.Value, evenIfUnchanged: true)!;
         }
 
-        if (before.IsEmpty && !Repair.Converts && (id.Trim().Length != id.Length || !id.IsNormalized()))
+        if (before.IsEmpty && !Repair.Converts && MayBeMistyped(id))
         {
             throw new RefusedException(
                 $"The id '{id}' is new, and begins or ends with a space, or has an accent as a character of its own. "

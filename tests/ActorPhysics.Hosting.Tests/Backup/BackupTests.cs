@@ -216,7 +216,8 @@ public sealed class BackupTests : IDisposable
         var order = new PartOrder(id, default, [], [Wire.Machines.KvCommands.Add("key", 1)], [.. parts]);
         await new ClientTransactionCarrier(client).OrderAsync(parts[1], CommandKind.Prepare, TransactionCodec.Encode(order), Deadline.Long, default);
 
-        await BackupFile.SaveAsync(Saved, output => new BackupClient(client) { SkippedSpaces = ["s"] }.WriteAsync(output));
+        await BackupFile.SaveAsync(
+            Saved, output => new BackupClient(client) { SkippedSpaces = ["s"], RequiresComplete = false }.WriteAsync(output));
 
         Assert.Equal("space 's' is skipped: a restore may drop the other parts of its open transactions", Assert.Single(BackupFile.Verify(Saved).Gaps).ToString());
         await using TestCluster restored = await new TestCluster(nodes: 1, Groups + Restore() + "transactions.in-doubt-after = 20 ms").StartAsync();
