@@ -35,6 +35,9 @@ public sealed class BillingPageTests(Browser browser) : IClassFixture<Browser>, 
         await voidFirst.ClickAsync();
         await Expect(page.Locator("#status")).ToHaveTextAsync("Only an open invoice can be voided.");
 
+        // A proxy answers the first reconnection, after which a browser does not try again by itself.
+        await page.RouteAsync(
+            "**/invoice-changes", route => route.FulfillAsync(new() { Status = 502 }), new() { Times = 1 });
         Kill();
         Start(provider.Urls.Single());
         await PostAsync($"invoices/kim.{_month}/transfer", new { });
@@ -71,7 +74,11 @@ public sealed class BillingPageTests(Browser browser) : IClassFixture<Browser>, 
 
     private void Start(string provider)
     {
-        string[] arguments = [Path.Combine(AppContext.BaseDirectory, "Billing.Service.dll"), $"--urls={_url}", $"--Billing:Provider={provider}"];
+        string[] arguments =
+        [
+            Path.Combine(AppContext.BaseDirectory, "Billing.Service.dll"), "--environment=Development",
+            $"--urls={_url}", $"--Billing:Provider={provider}",
+        ];
         _node = Process.Start(new ProcessStartInfo("dotnet", arguments)
         {
             WorkingDirectory = _folder.FullName,
