@@ -92,8 +92,8 @@ public static class ActorPhysicsHostingExtensions
     }
 
     /// <summary>
-    /// Lets dependency injection supply the node's <see cref="EntityClient"/>, and has the host wait for running calls before it
-    /// stops any service. Akka.Hosting's own callback runs too late to add a service.
+    /// Lets dependency injection supply the node's <see cref="EntityClient"/>, and has the host wait for running calls
+    /// before it stops any service. Akka.Hosting's own callback runs too late to add a service.
     /// </summary>
     public static IServiceCollection AddEntityClient(this IServiceCollection services) =>
         services

@@ -213,7 +213,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     /// <summary>An actor that passes each message to an entity and replies with its result, for Cluster Sharding or any other parent.</summary>
     /// <param name="id">Null for an actor that takes <see cref="ShardingEnvelope"/>s for all entities of the type.</param>
     public Props EntityProps<TEntity>(string? id)
-        where TEntity : Entity => Ordering.OrderedActor.PropsOf(Stop.Backlogs, new Machines.EntityLetters<TEntity>(Entities, id));
+        where TEntity : Entity =>
+            Ordering.OrderedActor.PropsOf(Stop.Backlogs, new Machines.EntityLetters<TEntity>(Entities, id));
 
     /// <summary>Returns the typed client of a configured group: <c>physics.Machine(new Bank(), "bank")</c>. Its calls wait out overload and start-up.</summary>
     /// <inheritdoc cref="ActorPhysicsClient.Machine"/>

@@ -157,7 +157,8 @@ internal sealed partial class Batch(
             patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
             isFull = Results.Count == calls.Count || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
                 || time.GetElapsedTime(began) >= FullTime || (hasLeftThread && !RunGoesOn());
-            isFull |= _running.Call.Target is not null && !_running.Call.IsDeliveredBy(outcome.Reply);
+            isFull |= _running.Call.Target is not null && !MessageRun.GoesOnAfter(_running.Call, outcome.Reply);
+            isFull = isFull || !MessageRun.MayShareBatch(_running.Call, calls[Results.Count]);
 
             // The next message most likely reads too, and would run twice.
             isFull |= hasReadInRun;
@@ -173,6 +174,7 @@ internal sealed partial class Batch(
             }
         }
 
+        MessageRun.RecordEarlierCalls(calls, Commit.Outcomes);
         owner.Shard.OnBatchEnded(this);
     }
 

@@ -7,8 +7,9 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
-/// The messages of one lane that have reached their receiver in one request. Invariant: each takes effect only after the one before it, or in the
-/// same commit. Used on the replica's loop. See docs/design/delivery.md.
+/// The messages of one lane, or the calls of one client, that have reached their receiver in one request. Invariant:
+/// each takes effect only after the one before it, or in the same commit. Used on the replica's loop. See
+/// docs/design/delivery.md and docs/design/actors.md.
 /// </summary>
 internal sealed class MessageRun : IReplyTarget
 {
@@ -38,6 +39,33 @@ internal sealed class MessageRun : IReplyTarget
     /// <summary>Whether its request is answered, so that no further message may run.</summary>
     public bool IsOver { get; private set; }
 
+    private bool IsOfClient => !_request.IsDelivery;
+
+    /// <summary>Whether what follows a call may run after it has got this reply.</summary>
+    public static bool GoesOnAfter(PendingCall call, CallReply reply) =>
+        call.IsDeliveredBy(reply) || (!call.IsDelivery && reply.Kind == ReplyKind.Refused);
+
+    /// <summary>
+    /// Copies of a client's run are not joined, and the machine would take a call twice in one commit. So such a run
+    /// has its batch to itself.
+    /// </summary>
+    public static bool MayShareBatch(PendingCall call, PendingCall next) =>
+        call.Run == next.Run || (call.Run is not { IsOfClient: true } && next.Run is not { IsOfClient: true });
+
+    /// <summary>
+    /// A client's read or refusal needs a receipt if a later call of its run is stored. Its repeat would run after that
+    /// one.
+    /// </summary>
+    public static void RecordEarlierCalls(List<PendingCall> batch, IList<Outcome> outcomes)
+    {
+        bool isLaterStored = false;
+        for (int place = outcomes.Count - 1; place >= 0 && batch[place].Run is { IsOfClient: true }; place--)
+        {
+            batch[place].Call.MustRecord |= isLaterStored;
+            isLaterStored = batch[place].MustStore(outcomes[place]);
+        }
+    }
+
     /// <summary>Whether all the messages before this one have their replies.</summary>
     public bool IsNext(PendingCall call) => Calls[_replies.Rows.Count] == call;
 
@@ -48,10 +76,18 @@ internal sealed class MessageRun : IReplyTarget
             return;
         }
 
+        if (!IsNext(call))
+        {
+            // The filters still check the repeat of an earlier call.
+            End(isIncomplete: true);
+            return;
+        }
+
         _hasHadTurn = true;
-        _replies.Rows.Add(reply.Kind == ReplyKind.Done && !call.IsQuestion ? new CallReply() : reply);
+        _replies.Rows.Add(
+            reply.Kind == ReplyKind.Done && call is { IsDelivery: true, IsQuestion: false } ? new CallReply() : reply);
         _bytes += _replies.Rows[^1].CalculateSize();
-        if (!call.IsDeliveredBy(reply) || _replies.Rows.Count == Calls.Length)
+        if (!GoesOnAfter(call, reply) || _replies.Rows.Count == Calls.Length)
         {
             End(isIncomplete: false);
         }
@@ -86,7 +122,10 @@ internal sealed class MessageRun : IReplyTarget
     {
         // Slow handlers must not add up to a time-out, or go on for long after their sender is paused.
         TimeSpan age = now.Since(_request.Arrival);
-        if (!IsOver && _replies.Rows.Count > 0 && (age >= LongestTime || now + (3 * age) >= _request.Deadline))
+        bool isLate = age >= LongestTime || now + (3 * age) >= _request.Deadline;
+
+        // A client's run gets one batch, because its reads may have left no receipts.
+        if (!IsOver && _replies.Rows.Count > 0 && (isLate || IsOfClient))
         {
             End(isIncomplete: false);
         }

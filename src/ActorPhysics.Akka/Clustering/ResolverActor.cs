@@ -45,7 +45,9 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
         && Context.System.GetActorPhysics().Settings.StaysInMinority
         && !Context.System.Settings.Config.HasPath("akka.cluster.singleton.singleton-name");
 
-    /// <summary>The uid is an int in Akka.NET 1.5 and a long later. A compiled call would fit only one of them.</summary>
+    /// <summary>
+    /// The uid is an int in Akka.NET 1.5 and a long later. A compiled call would fit only one of them.
+    /// </summary>
     public static string IdOf(UniqueAddress member) =>
         FormattableString.Invariant($"{member.Address}#{Read(member, nameof(UniqueAddress.Uid))}");
 

@@ -44,7 +44,9 @@ internal sealed class ThreadScheduler(Config config, ILoggingAdapter log) : Sche
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Add(initialDelay, interval, action.Run, cancelable);
 
-    /// <summary>As Akka's scheduler does, it marks a message for a local actor, which exempts it from <c>serialize-messages</c>.</summary>
+    /// <summary>
+    /// As Akka's scheduler does, it marks a message for a local actor, which exempts it from <c>serialize-messages</c>.
+    /// </summary>
     private static Action Telling(ICanTell receiver, object message, IActorRef sender)
     {
         object told = receiver is ActorRefWithCell ? ScheduledMessage.Of(message) : message;

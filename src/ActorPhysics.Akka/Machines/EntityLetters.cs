@@ -22,7 +22,23 @@ internal sealed class EntityLetters<TEntity>(EntityClient entities, string? id) 
     {
         if (lane is not string { Length: > 0 } to)
         {
-            throw new EntityException(EntityFailure.InvalidRequest, $"Name the entity: send new {nameof(ShardingEnvelope)}(id, request).");
+            throw new EntityException(
+                EntityFailure.InvalidRequest, $"Name the entity: send new {nameof(ShardingEnvelope)}(id, request).");
+        }
+
+        // A certificate is for one call, which therefore travels alone.
+        (object, string?)[] run =
+        [
+            .. letters.Select(Unwrap).TakeWhile(each => !each.WantsCertificate)
+                .Select(each => (each.Request, each.Key)),
+        ];
+        if (run.Length > 1)
+        {
+            EntityClient client = Array.TrueForAll(letters, letter => letter.IsAsked) ? entities : _patient;
+            if (await OrderedCalls.AskInOrderAsync<TEntity>(client, to, run).ConfigureAwait(false) is [_, ..] outcomes)
+            {
+                return outcomes;
+            }
         }
 
         return [Task.FromResult(await AskAloneAsync(to, letters[0]).ConfigureAwait(false))];
@@ -43,7 +59,8 @@ internal sealed class EntityLetters<TEntity>(EntityClient entities, string? id) 
         (object request, string? key, bool wantsCertificate) = Unwrap(letter);
         EntityRef entity = (letter.IsAsked ? entities : _patient).Get<TEntity>(to);
         return wantsCertificate
-            ? new CertifiedReply(await entity.AskWithCertificateAsync(request, key, CancellationToken.None).ConfigureAwait(false))
+            ? new CertifiedReply(
+                await entity.AskWithCertificateAsync(request, key, CancellationToken.None).ConfigureAwait(false))
             : await entity.CallAsync<object?>(request, key, CancellationToken.None).ConfigureAwait(false);
     }
 }

@@ -47,14 +47,20 @@ internal sealed class MachineLetters<TCommand, TResult, TQuery, TAnswer>(
         }
     }
 
-    public string DescribeFailure(Letter letter) =>
-        $"{(keys is null ? $"Group {group.Value}" : $"Space '{keys.Space}'")} did not confirm {letter.Message.GetType().Name}";
+    public string DescribeFailure(Letter letter)
+    {
+        string receiver = keys is null ? $"Group {group.Value}" : $"Space '{keys.Space}'";
+        return $"{receiver} did not confirm {letter.Message.GetType().Name}";
+    }
 
-    /// <summary>A retry can reorder commands that are under way together, so no two of them are from one sender.</summary>
+    /// <summary>
+    /// A retry can reorder commands that are under way together, so no two of them are from one sender.
+    /// </summary>
     public async Task<Task<object?>[]> HandleAsync(object lane, Letter[] letters)
     {
         HashSet<IActorRef> senders = [];
-        Letter[] together = [.. letters.TakeWhile(letter => letter.Sender is { } sender && senders.Add(sender)).DefaultIfEmpty(letters[0])];
+        Letter[] together =
+            [.. letters.TakeWhile(each => each.Sender is { } sender && senders.Add(sender)).DefaultIfEmpty(letters[0])];
         var outcomes = new Task<object?>[together.Length];
         await CallAllAsync(areCommands: true).ConfigureAwait(false);
         await CallAllAsync(areCommands: false).ConfigureAwait(false);
@@ -63,9 +69,13 @@ internal sealed class MachineLetters<TCommand, TResult, TQuery, TAnswer>(
         async Task CallAllAsync(bool areCommands)
         {
             List<Task> calls = [];
-            foreach ((int place, Letter letter) in together.Index().Where(each => each.Item.Message is TCommand == areCommands))
+            for (int place = 0; place < together.Length; place++)
             {
-                calls.Add(outcomes[place] = CallAsync(letter));
+                if (together[place].Message is TCommand == areCommands)
+                {
+                    outcomes[place] = CallAsync(together[place]);
+                    calls.Add(outcomes[place]);
+                }
             }
 
             if (calls.Count > 0)
@@ -92,7 +102,8 @@ internal sealed class MachineLetters<TCommand, TResult, TQuery, TAnswer>(
 
     private async Task<object?> CallAsync(Letter letter)
     {
-        GroupOperation operation = OperationOf(letter.Message, letter.IsAsked ? MachineCalls.Patience : Letter.Patience);
+        GroupOperation operation =
+            OperationOf(letter.Message, letter.IsAsked ? MachineCalls.Patience : Letter.Patience);
         var anchor = new PartAnchor(keys?.Space ?? "", group, KeyOf(letter.Message));
         OperationReply reply = await client.RunAsync(anchor, operation).ConfigureAwait(false);
         if (reply.Result.Length > SmallResultBytes)
@@ -117,6 +128,7 @@ internal sealed class MachineLetters<TCommand, TResult, TQuery, TAnswer>(
         TCommand command => new StrongWrite(MachineReplies.Encode(codecs.Command, command), patience),
         TQuery query => new GroupRead(MachineReplies.Encode(codecs.Query, query), patience),
         _ => throw new ArgumentException(
-            $"{message.GetType().Name} is neither a {typeof(TCommand).Name} nor a {typeof(TQuery).Name}.", nameof(message)),
+            $"{message.GetType().Name} is neither a {typeof(TCommand).Name} nor a {typeof(TQuery).Name}.",
+            nameof(message)),
     };
 }

@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Ordering;
+using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using Akka;
@@ -10,7 +11,8 @@ namespace ActorPhysics.Akka.Nodes;
 /// <param name="actor">The node's actor.</param>
 /// <param name="ended">Ends with that actor.</param>
 /// <param name="finishArchive">Takes the last restore point.</param>
-internal sealed class NodeStop(PhysicsNode node, ActorSystem system, IActorRef actor, Task ended, Func<Task> finishArchive)
+internal sealed class NodeStop(
+    PhysicsNode node, ActorSystem system, IActorRef actor, Task ended, Func<Task> finishArchive)
 {
     private static readonly TimeSpan Nearby = TimeSpan.FromSeconds(5);
 
@@ -23,7 +25,8 @@ internal sealed class NodeStop(PhysicsNode node, ActorSystem system, IActorRef a
 
     /// <summary>How long the node's own phases can take together.</summary>
     public TimeSpan Limit =>
-        NodeCore.DrainLimitOf(Options) + _shutdown.Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind) + LastPhaseLimitOf(Options);
+        NodeCore.DrainLimitOf(Options) + _shutdown.Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind)
+            + LastPhaseLimitOf(Options);
 
     private NodeOptions Options => node.Settings.Options;
 
@@ -32,7 +35,8 @@ internal sealed class NodeStop(PhysicsNode node, ActorSystem system, IActorRef a
     /// <summary>A member that was downed can store nothing, and its singletons must stop at once.</summary>
     private bool MayWait => IsWorking && _shutdown.ShutdownReason is not CoordinatedShutdown.ClusterDowningReason;
 
-    public static TimeSpan LastPhaseLimitOf(NodeOptions options) => options.Node.ShutdownTimeout + SnapshotLimitOf(options);
+    public static TimeSpan LastPhaseLimitOf(NodeOptions options) =>
+        options.Node.ShutdownTimeout + SnapshotLimitOf(options);
 
     public void AddPhases()
     {
@@ -42,7 +46,10 @@ internal sealed class NodeStop(PhysicsNode node, ActorSystem system, IActorRef a
         Add(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
     }
 
-    /// <summary>Waits for running calls and told messages. A host does that before it stops any service, and it is done only once.</summary>
+    /// <summary>
+    /// Waits for running calls and told messages. A host does that before it stops any service, and it is done only
+    /// once.
+    /// </summary>
     public Task DrainAsync()
     {
         lock (_gate)
@@ -62,19 +69,27 @@ internal sealed class NodeStop(PhysicsNode node, ActorSystem system, IActorRef a
     private async Task DrainOnceAsync()
     {
         Task told = Backlogs.FlushAsync().WaitAsync(Options.Effects.DrainTimeout, CancellationToken.None);
+        if (!told.IsCompleted)
+        {
+            OrderedCalls.AwaitAtStop(node.Entities, told);
+        }
+
         Task calls = node.AskCoreAsync<Task>((core, answer) => answer(core.DrainCallsAsync()), Nearby).Unwrap();
         await WaitAsync(Task.WhenAll(told, calls), NodeCore.DrainLimitOf(Options)).ConfigureAwait(false);
     }
 
     /// <summary>The application's services and actors may tell messages until their own end.</summary>
-    private Task FlushAsync() => MayWait ? WaitAsync(Backlogs.FlushAsync(), Options.Node.ShutdownTimeout) : Task.CompletedTask;
+    private Task FlushAsync() => MayWait
+        ? WaitAsync(Backlogs.FlushAsync(), Options.Node.ShutdownTimeout)
+        : Task.CompletedTask;
 
     private async Task HandOverAsync()
     {
         await finishArchive().ConfigureAwait(false);
 
         // The actor may be gone already, when the system did not wait for this.
-        await Task.WhenAny(actor.Ask<Done>(LeaveOffice.Instance, node.Settings.ShutdownTimeout), ended).ConfigureAwait(false);
+        Task left = actor.Ask<Done>(LeaveOffice.Instance, node.Settings.ShutdownTimeout);
+        await Task.WhenAny(left, ended).ConfigureAwait(false);
     }
 
     private async Task TakeFinalSnapshotsAsync()
@@ -87,12 +102,16 @@ internal sealed class NodeStop(PhysicsNode node, ActorSystem system, IActorRef a
 
         async Task TakeAsync()
         {
-            NodeCore core = await node.AskCoreAsync<NodeCore>((own, answer) => answer(own), SnapshotLimitOf(Options)).ConfigureAwait(false);
+            NodeCore core = await node.AskCoreAsync<NodeCore>((own, answer) => answer(own), SnapshotLimitOf(Options))
+                .ConfigureAwait(false);
             await FinalSnapshots.TakeAsync(core, work => actor.Tell(new AskCore(_ => work()))).ConfigureAwait(false);
         }
     }
 
     /// <summary>The stop goes on whatever becomes of the work, which reports its own failures.</summary>
-    private async Task WaitAsync(Task work, TimeSpan limit) =>
-        await ((Task)Task.WhenAny(work, ended).WaitAsync(limit, CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task WaitAsync(Task work, TimeSpan limit)
+    {
+        Task wait = Task.WhenAny(work, ended).WaitAsync(limit, CancellationToken.None);
+        await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 }

@@ -63,8 +63,7 @@ internal sealed class Backlog(ILetterHandler handler, IActorRef self, ActorSyste
     {
         lock (_gate)
         {
-            return Task.WhenAll(_lanes.Values.Select(lane =>
-                (lane.Last!.Handled ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task));
+            return Task.WhenAll(_lanes.Values.Select(lane => lane.Last!.WhenHandled()));
         }
     }
 
@@ -84,7 +83,8 @@ internal sealed class Backlog(ILetterHandler handler, IActorRef self, ActorSyste
 
         if (unsent.Count > 0)
         {
-            _log.Warning("The actor has stopped before it could pass on {0} messages, which are now dead letters", unsent.Count);
+            _log.Warning(
+                "The actor has stopped before it could pass on {0} messages, which are now dead letters", unsent.Count);
             unsent.ForEach(Bury);
         }
     }
@@ -126,7 +126,7 @@ internal sealed class Backlog(ILetterHandler handler, IActorRef self, ActorSyste
         {
             for (int count = 0; count < handled; count++)
             {
-                lane.Letters.Dequeue().Handled?.SetResult();
+                lane.Letters.Dequeue().MarkHandled();
             }
 
             while (Abandoned.IsCompleted && lane.Letters.TryDequeue(out Letter? left))
@@ -174,12 +174,15 @@ internal sealed class Backlog(ILetterHandler handler, IActorRef self, ActorSyste
         }
 
         bool isPortable = fault is RefusedException or EntityException || letter.Sender.Path.Address.HasLocalScope;
-        bool mayHaveTakenEffect = fault is not (RequestException { MayHaveTakenEffect: false } or OperationException { MayHaveTakenEffect: false });
-        letter.Sender.Tell(new Status.Failure(isPortable ? fault : new RemoteRequestException(fault.Message, mayHaveTakenEffect)), self);
+        bool mayHaveTakenEffect = fault is not (
+            RequestException { MayHaveTakenEffect: false } or OperationException { MayHaveTakenEffect: false });
+        Exception cause = isPortable ? fault : new RemoteRequestException(fault.Message, mayHaveTakenEffect);
+        letter.Sender.Tell(new Status.Failure(cause), self);
     }
 
     private void Bury(Letter letter) =>
-        system.DeadLetters.Tell(new DeadLetter(letter.Message, letter.Sender ?? system.DeadLetters, self), letter.Sender);
+        system.DeadLetters.Tell(
+            new DeadLetter(letter.Message, letter.Sender ?? system.DeadLetters, self), letter.Sender);
 
     private sealed class Lane
     {

@@ -12,7 +12,9 @@ internal sealed class Backlogs
 
     public void Remove(IActorRef actor) => _byActor.TryRemove(actor, out _);
 
-    /// <summary>Ends once the messages that the actors have by now are handled, including those in their mailboxes.</summary>
+    /// <summary>
+    /// Ends once the messages that the actors have by now are handled, including those in their mailboxes.
+    /// </summary>
     public Task FlushAsync() => Task.WhenAll(_byActor.Select(each => FlushAsync(each.Key, each.Value)));
 
     private static Task<Task> FlushAsync(IActorRef actor, Backlog backlog)

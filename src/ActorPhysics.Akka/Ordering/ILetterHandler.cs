@@ -12,17 +12,23 @@ internal sealed class Letter(object message, IActorRef? sender)
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
+    private TaskCompletionSource? _handled;
+
     public object Message => message;
 
     public IActorRef? Sender => sender;
 
     public bool IsAsked => sender?.Path.Elements is ["temp", ..];
 
-    /// <summary>Null unless somebody waits for the letter's end.</summary>
-    public TaskCompletionSource? Handled { get; set; }
+    /// <summary>Call it and <see cref="MarkHandled"/> under the backlog's lock.</summary>
+    public Task WhenHandled() => (_handled ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+    public void MarkHandled() => _handled?.SetResult();
 }
 
-/// <summary>Carries out the messages of an <see cref="OrderedActor"/>. Thread-safe, and used by any number of actors.</summary>
+/// <summary>
+/// Carries out the messages of an <see cref="OrderedActor"/>. Thread-safe, and used by any number of actors.
+/// </summary>
 internal interface ILetterHandler
 {
     /// <summary>Hands a message that needs no order to another actor.</summary>

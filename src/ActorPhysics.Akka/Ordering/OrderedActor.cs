@@ -10,7 +10,8 @@ namespace ActorPhysics.Akka.Ordering;
 internal sealed class OrderedActor(Backlogs backlogs, ILetterHandler handler) : UntypedActor
 {
     // A restarted actor keeps its backlog, as an ordinary one keeps its mailbox.
-    private readonly Backlog _backlog = backlogs.Of(Context.Self, () => new Backlog(handler, Context.Self, Context.System));
+    private readonly Backlog _backlog =
+        backlogs.Of(Context.Self, () => new Backlog(handler, Context.Self, Context.System));
 
     public static Props PropsOf(Backlogs backlogs, ILetterHandler handler) =>
         Props.Create(() => new OrderedActor(backlogs, handler)).WithDeploy(Deploy.Local).WithMailbox(OrderedMailbox.Id);
@@ -50,5 +51,8 @@ internal sealed class OrderedActor(Backlogs backlogs, ILetterHandler handler) : 
     }
 }
 
-/// <summary>Asks an <see cref="OrderedActor"/> for a task that ends once all its earlier messages have been handled.</summary>
-internal sealed record Flush(TaskCompletionSource<Task> Pending) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+/// <summary>
+/// Asks an <see cref="OrderedActor"/> for a task that ends once all its earlier messages have been handled.
+/// </summary>
+internal sealed record Flush(TaskCompletionSource<Task> Pending)
+    : INoSerializationVerificationNeeded, IDeadLetterSuppression;

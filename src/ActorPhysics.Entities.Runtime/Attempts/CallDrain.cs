@@ -20,7 +20,8 @@ internal sealed class CallDrain(NodeCore node, EntityRuntime runtime) : ITimerTa
     // Nodes that are stopped together get their signals within about this time.
     private static readonly TimeSpan SignalSpread = TimeSpan.FromSeconds(1);
 
-    // The host may stop its other services before the node hands over, and the new calls of its shards must not wait for that.
+    // The host may stop its other services before the node hands over, and the new calls of its shards must not wait
+    // for that.
     private static readonly TimeSpan HandOverPeriod = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -33,7 +34,9 @@ internal sealed class CallDrain(NodeCore node, EntityRuntime runtime) : ITimerTa
     public bool DeclinesLeaders { get; private set; }
 
     /// <summary>About how many attempts have ends that are not stored yet; 0 only if none has.</summary>
-    public int OpenAttempts => Math.Max(runtime.Attempts.Count, Shards.Count(HoldsCalls));
+    public int OpenAttempts =>
+        Math.Max(runtime.Attempts.Count, Shards.Count(HoldsCalls))
+            + (runtime.Caller.WorkBeforeStop.IsCompleted ? 0 : 1);
 
     private IEnumerable<ReplicaActor> Shards => node.Leaders.Where(leader => runtime.SchedulerOf(leader) is not null);
 

@@ -53,6 +53,9 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Null unless this is the client of a node that serves reads from its own replicas.</summary>
     public ILocalReader? Local { get; set; }
 
+    /// <summary>What the node's orderly stop waits for, beside running calls.</summary>
+    public Task WorkBeforeStop { get; set; } = Task.CompletedTask;
+
     public RunningConsumers Consumers => LazyInitializer.EnsureInitialized(ref field, () => new RunningConsumers(this));
 
     public UniqueLocks Locks => LazyInitializer.EnsureInitialized(ref field, () => new UniqueLocks(this));
@@ -80,18 +83,22 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     /// <param name="call">With a message and an origin.</param>
     /// <param name="certificate">Receives the call's certificate. Null asks for none.</param>
+    /// <param name="numbered">
+    /// From <see cref="Open"/>, if the call has been sent in a run. It is closed when this ends.
+    /// </param>
     public async ValueTask<CallReply> CallAsync(
-        EntityCall call, TimeSpan timeout, CancellationToken cancellation, CallCertificate? certificate = null)
+        EntityCall call, TimeSpan timeout, CancellationToken cancellation, CallCertificate? certificate = null,
+        OpenCall? numbered = null)
     {
         var deadline = new TimeLimit(Clock, timeout);
         (ByteString key, Message message, Origin origin) = (call.Key, call.Message, call.Origin);
         call.WantsCertificate = certificate is not null;
         KeyOwner.Claim(origin);
         ReadPredictor? predictor = Local?.PredictorOf(call);
-        OpenCall open = _open.Add(key, isRead: predictor is { ExpectsRead: true });
+        OpenCall open = numbered ?? _open.Add(key, isRead: predictor is { ExpectsRead: true });
         try
         {
-            if (open.Turn is { } turn)
+            if (numbered is null && open.Turn is { } turn)
             {
                 await WaitForTurnAsync(turn.Task, deadline, cancellation).ConfigureAwait(false);
             }
@@ -157,6 +164,19 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
             _open.Remove(key, open);
         }
     }
+
+    /// <summary>
+    /// Numbers a call of a <see cref="CallRun"/>. It waits for no turn, because the entity takes only what it has room
+    /// for.
+    /// </summary>
+    public OpenCall Open(EntityCall call)
+    {
+        OpenCall open = _open.Add(call.Key, isRead: false);
+        Stamp(call.Origin, call.Key, open);
+        return open;
+    }
+
+    public void Close(EntityCall call, OpenCall open) => _open.Remove(call.Key, open);
 
     public ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(EntityCall call, TimeSpan timeout, CancellationToken cancellation) =>
         Submit(RequestKind.Entity, call.Key, call, timeout, cancellation);
@@ -258,10 +278,16 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     private void Stamp(Origin origin, ByteString key, OpenCall call)
     {
+        origin.CompletedThrough = _open.CompletedThrough(key);
+        if (origin.Sequence == call.Sequence)
+        {
+            // The call has been sent in a run, and its age counts from then.
+            return;
+        }
+
         origin.Caller = _id;
         origin.SentAt = Math.Max((ulong)Math.Max(1, NowMs), _shardTime.Now?.UnixMilliseconds ?? 0);
         origin.Sequence = call.Sequence;
-        origin.CompletedThrough = _open.CompletedThrough(key);
         if (IsDebugged)
         {
             // The shard counts the call's age, and the life of its receipt, from this time.

@@ -303,8 +303,18 @@ internal static class EntityRequests
         ? followers.Count < MaxRunLength && IsRun(call, followers)
         : call.Settles is not { HasEarlyAnswer: true };
 
-    private static bool IsRun(EntityCall head, IEnumerable<EntityCall> followers) =>
-        IsMessage(head) && followers.All(each => IsMessage(each) && each.Key == head.Key && each.Followers is null);
+    /// <summary>A run holds either the messages of one lane or the calls of one client.</summary>
+    private static bool IsRun(EntityCall head, IList<EntityCall> followers) =>
+        followers.All(each => each.Key == head.Key && each.Followers is null)
+        && (followers.Prepend(head).All(IsMessage) || AreCallsInOrder([head, .. followers]));
+
+    private static bool AreCallsInOrder(EntityCall[] calls) =>
+        Array.TrueForAll(calls, call => IsCallOfClient(call) && call.Origin.Caller == calls[0].Origin.Caller)
+        && calls.Zip(calls.Skip(1)).All(pair => pair.First.Origin.Sequence < pair.Second.Origin.Sequence);
+
+    private static bool IsCallOfClient(EntityCall call) =>
+        call is { Message: not null, Repair: null, Settles: null, WantsCertificate: false }
+        && call.Origin is { Caller: not 0, TimerToken: 0 } && IsValid(call.Origin);
 
     private static bool IsMessage(EntityCall call) =>
         call is { Message: not null, Repair: null, Settles: not { HasEarlyAnswer: true } }

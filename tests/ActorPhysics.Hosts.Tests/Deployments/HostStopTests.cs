@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Client;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Configuration;
@@ -41,12 +42,14 @@ public sealed partial class HostStopTests : IDisposable
                 await entities.Get<Wallet>("second").AskAsync(new Pay("visa"));
                 await entities.Get<Wallet>("second").AskAsync(new Pass("second", ["sent after the call"]));
                 await EntityCluster.UntilAsync(entities, "second", state => state?.Notes.Count > 0);
-                notesAtStop = (await EntityCluster.UntilAsync(entities, "first", state => state?.Notes.Count > 0))!.Notes;
+                notesAtStop =
+                    (await EntityCluster.UntilAsync(entities, "first", state => state?.Notes.Count > 0))!.Notes;
             }));
         await using WebApplication app = builder.Build();
         await app.StartAsync(CancellationToken.None);
-        await app.Services.GetRequiredService<EntityClient>().WithTimeout(Eventually.Patience).Get<Wallet>("first").AskAsync(new Pay("visa"));
-        await _callBegan.Task.WaitAsync(Eventually.Patience);
+        EntityClient client = app.Services.GetRequiredService<EntityClient>().WithTimeout(Eventually.Patience);
+        await client.Get<Wallet>("first").AskAsync(new Pay("visa"), cancellation: CancellationToken.None);
+        await _callBegan.Task.WaitAsync(Eventually.Patience, CancellationToken.None);
 
         await app.StopAsync(CancellationToken.None);
 
@@ -70,7 +73,8 @@ public sealed partial class HostStopTests : IDisposable
             CoordinatedShutdown.PhaseClusterShutdown, CoordinatedShutdown.PhaseActorSystemTerminate,
         ];
         TimeSpan drain = NodeCore.DrainLimitOf(options);
-        TimeSpan afterDrain = shutdown.Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind) + NodeStop.LastPhaseLimitOf(options);
+        TimeSpan afterDrain =
+            shutdown.Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind) + NodeStop.LastPhaseLimitOf(options);
         TimeSpan akka = phasesOfAkka.Aggregate(TimeSpan.Zero, (sum, phase) => sum + shutdown.Timeout(phase));
 
         Assert.InRange(drain + afterDrain, TimeSpan.Zero, hostTimeout);
@@ -83,20 +87,38 @@ public sealed partial class HostStopTests : IDisposable
     [Fact]
     public async Task The_actor_of_a_machine_keeps_the_order_and_outlasts_its_told_commands()
     {
-        await using WebApplication app = AkkaService(physics => physics.AddGroup<Counter>("counter")).Build();
-        await app.StartAsync(CancellationToken.None);
-        IActorRef counter = app.Services.GetRequiredService<ActorRegistry>().Get<Counter>();
-        var direct = app.Services.GetRequiredService<ActorSystem>().GetActorPhysics().Machine(new Counter(), "counter");
+        await using (WebApplication first = await StartAsync())
+        {
+            IActorRef counter = await CounterOfAsync(first);
+            TellInOrder(counter, from: 1);
+            Assert.Equal(100, await counter.Ask<long>("count", Eventually.Patience, CancellationToken.None));
+            TellInOrder(counter, from: 101);
+            await first.StopAsync(CancellationToken.None);
+        }
 
-        TellInOrder(from: 1);
-        Assert.Equal(100, await counter.Ask<long>("count", Eventually.Patience));
-        TellInOrder(from: 101);
-        Assert.True(await counter.GracefulStop(Eventually.Patience));
+        await using WebApplication second = await StartAsync();
+        PhysicsNode node = second.Services.GetRequiredService<ActorSystem>().GetActorPhysics();
+        TellInOrder(await CounterOfAsync(second), from: 201);
+        Assert.True(await (await CounterOfAsync(second)).GracefulStop(Eventually.Patience));
 
-        Assert.Equal(200, (await direct.QueryAsync("count")).Result);
-        await app.StopAsync(CancellationToken.None);
+        Reply<long> count = await node.Machine(new Counter(), "counter")
+            .QueryAsync("count", cancellation: CancellationToken.None);
+        Assert.Equal(300, count.Result);
+        await second.StopAsync(CancellationToken.None);
 
-        void TellInOrder(long from)
+        async Task<WebApplication> StartAsync()
+        {
+            WebApplication app = NewBuilder()
+                .AddActorPhysics("shop", physics => physics.AddGroup<Counter>("counter"))
+                .Build();
+            await app.StartAsync(CancellationToken.None);
+            return app;
+        }
+
+        static Task<IActorRef> CounterOfAsync(WebApplication app) =>
+            app.Services.GetRequiredService<ActorRegistry>().GetAsync<Counter>(CancellationToken.None);
+
+        static void TellInOrder(IActorRef counter, long from)
         {
             for (long next = from; next < from + 100; next++)
             {
@@ -110,23 +132,23 @@ public sealed partial class HostStopTests : IDisposable
     private static TimeSpan SecondsIn(Regex setting)
     {
         string manifest = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Template", "kubernetes.yaml"));
-        return TimeSpan.FromSeconds(int.Parse(setting.Matches(manifest).Single().Groups["seconds"].Value, CultureInfo.InvariantCulture));
+        return TimeSpan.FromSeconds(
+            int.Parse(setting.Matches(manifest).Single().Groups["seconds"].Value, CultureInfo.InvariantCulture));
     }
 
     [GeneratedRegex(@"sleep: \{ seconds: (?<seconds>\d+)", RegexOptions.None, matchTimeoutMilliseconds: 60_000)]
     private static partial Regex PreStop();
 
-    [GeneratedRegex(@"terminationGracePeriodSeconds: (?<seconds>\d+)", RegexOptions.None, matchTimeoutMilliseconds: 60_000)]
+    [GeneratedRegex(
+        @"terminationGracePeriodSeconds: (?<seconds>\d+)", RegexOptions.None, matchTimeoutMilliseconds: 60_000)]
     private static partial Regex GracePeriod();
 
     private WebApplicationBuilder NewBuilder() => WebApplication.CreateSlimBuilder(
-        ["--urls=http://127.0.0.1:0", "--environment=Development", "--Logging:LogLevel:Default=None", $"--Physics:DataDirectory={_folder}/node"]);
+        ["--urls=http://127.0.0.1:0", "--environment=Development", "--Logging:LogLevel:Default=None",
+            $"--Physics:DataDirectory={_folder}/node"]);
 
-    private WebApplicationBuilder AkkaService(Action<ActorPhysicsOptions>? configure = null) => NewBuilder().AddActorPhysics("shop", physics =>
-    {
-        physics.AddEntity<Wallet>("wallet").ConfigureEffects((effects, _) => AddCards(effects));
-        configure?.Invoke(physics);
-    });
+    private WebApplicationBuilder AkkaService() => NewBuilder().AddActorPhysics(
+        "shop", physics => physics.AddEntity<Wallet>("wallet").ConfigureEffects((effects, _) => AddCards(effects)));
 
     private WebApplicationBuilder StandaloneService()
     {
@@ -144,13 +166,14 @@ public sealed partial class HostStopTests : IDisposable
         return builder;
     }
 
-    private EffectDeliverers AddCards(EffectDeliverers effects) => effects.AddService<Charge, Receipt>("card", async (_, _, cancellation) =>
-    {
-        Interlocked.Increment(ref _calls);
-        _callBegan.TrySetResult();
-        await _callMayEnd.Task.WaitAsync(cancellation);
-        return new Receipt("ok");
-    });
+    private EffectDeliverers AddCards(EffectDeliverers effects) =>
+        effects.AddService<Charge, Receipt>("card", async (_, _, cancellation) =>
+        {
+            Interlocked.Increment(ref _calls);
+            _callBegan.TrySetResult();
+            await _callMayEnd.Task.WaitAsync(cancellation);
+            return new Receipt("ok");
+        });
 
     /// <summary>It counts a command only if that is the next number.</summary>
     public sealed class Counter : StateMachine<long, long, string, long>

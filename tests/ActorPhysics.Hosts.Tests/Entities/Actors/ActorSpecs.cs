@@ -9,7 +9,9 @@ using Akka.Event;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Actors;
 
-/// <summary>An entity's actor behaves as an ordinary one. Each spec runs on both, so the ordinary one is the reference.</summary>
+/// <summary>
+/// An entity's actor behaves as an ordinary one. Each spec runs on both, so the ordinary one is the reference.
+/// </summary>
 [Collection(nameof(SharedClusters))]
 public sealed class ActorSpecs(SharedClusters clusters) : IDisposable
 {
@@ -209,10 +211,12 @@ public sealed class ActorSpecs(SharedClusters clusters) : IDisposable
     {
         ActorSystem[] systems = [.. Enumerable.Range(1, 3).Select((await clusters.OfAsync(Host.Akka)).SystemOf)];
         IActorRef[] regions = await Task.WhenAll(systems.Select(system => ClusterSharding.Get(system).StartAsync(
-            _id, id => PropsOf(kind, system, id), ClusterShardingSettings.Create(system), HashCodeMessageExtractor.Create(1, _ => null))));
+            _id, id => PropsOf(kind, system, id), ClusterShardingSettings.Create(system),
+            HashCodeMessageExtractor.Create(1, _ => null))));
         await Task.WhenAll(regions.Select(region => region.Ask<long>(InEnvelope(new Add(0)), Eventually.Patience)));
         CurrentShardRegionState[] states = await Task.WhenAll(
-            regions.Select(region => region.Ask<CurrentShardRegionState>(GetShardRegionState.Instance, Eventually.Patience)));
+            regions.Select(
+                region => region.Ask<CurrentShardRegionState>(GetShardRegionState.Instance, Eventually.Patience)));
         int home = Array.FindIndex(states, state => state.Shards.Count > 0);
         return (systems[home], regions[home], regions[(home + 1) % regions.Length]);
     }
