@@ -12,7 +12,9 @@ namespace Microsoft.AspNetCore.Builder;
 /// </summary>
 internal sealed class StopTimeout(IOptions<HostOptions> host, IServiceProvider services) : IHostedService
 {
-    /// <summary>The node's settings are not known any sooner, and the host reads its timeout only when it stops.</summary>
+    /// <summary>
+    /// The node's settings are not known any sooner, and the host reads its timeout only when it stops.
+    /// </summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         TimeSpan needed = services.GetRequiredService<ActorSystem>().GetActorPhysics().StopLimit;

@@ -17,7 +17,8 @@ public sealed class AkkaMemberTests
         [
             .. metadata.MemberReferences.Select(metadata.GetMemberReference)
                 .Where(member => member.Parent.Kind == HandleKind.TypeReference)
-                .Where(member => metadata.GetString(metadata.GetTypeReference((TypeReferenceHandle)member.Parent).Name) == "UniqueAddress")
+                .Where(member => metadata.GetString(
+                    metadata.GetTypeReference((TypeReferenceHandle)member.Parent).Name) == "UniqueAddress")
                 .Select(member => metadata.GetString(member.Name)),
         ];
 

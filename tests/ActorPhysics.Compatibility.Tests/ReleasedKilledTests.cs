@@ -35,7 +35,8 @@ public sealed class ReleasedKilledTests : IDisposable
         EntityClient entities = node.Entities;
 
         await EntityContents.UntilAsync(async () => (await entities.States<FilmState>().GetAsync("epic"))!.HasEnded);
-        await EntityContents.UntilAsync(async () => (await entities.States<PreviewState>().GetAsync("trailer"))!.HasEnded);
+        await EntityContents.UntilAsync(
+            async () => (await entities.States<PreviewState>().GetAsync("trailer"))!.HasEnded);
 
         Assert.Equal(
             ["writer: quick-1 #1", Resumed("slow-2"), "writer: quick-3 #1", Resumed("slow-4"), "reader: quick-5 #1"],
@@ -50,7 +51,8 @@ public sealed class ReleasedKilledTests : IDisposable
 
         string[] repeated = ["later", "slow-2", "slow-4", "slow-7", "slow-8", "slow-limited"];
         string[] begun = ["quick-5", "quick-9", "quick-waiting"];
-        Assert.Equal(repeated.Concat(begun).Order(StringComparer.Ordinal), _provider.Attempts.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            repeated.Concat(begun).Order(StringComparer.Ordinal), _provider.Attempts.Order(StringComparer.Ordinal));
         Assert.All(repeated, name => Assert.Equal(_firstKeys[name], _provider.Keys[name]));
         Assert.Empty(await KilledSet.DeadLettersAsync(node));
 
@@ -81,7 +83,8 @@ public sealed class ReleasedKilledTests : IDisposable
     {
         await using WorkNode node = await OpenAsync(version, host, KilledSet.Import);
         Assert.Equal("anna 100, bert 1115, carl 100, dora 120", await Bank.BalancesAsync(node.Entities));
-        QueueStatus[] timers = [.. (await OutboxesAsync(node)).SelectMany(page => page.Queues).Where(queue => queue.Name == "$timers")];
+        QueueStatus[] timers =
+            [.. (await OutboxesAsync(node)).SelectMany(page => page.Queues).Where(queue => queue.Name == "$timers")];
         Assert.NotEmpty(timers);
         Assert.All(timers, queue => Assert.True(queue.IsPaused));
 
@@ -100,7 +103,8 @@ public sealed class ReleasedKilledTests : IDisposable
     {
         await ExtractAsync(version, host, KilledSet.PutBack);
         string restored = Path.Combine(_folder, "restored");
-        await using WorkNode node = KilledSet.NodeIn(host, restored, _provider, (TemplateService.ArchiveIn(_folder), "latest"));
+        await using WorkNode node =
+            KilledSet.NodeIn(host, restored, _provider, (TemplateService.ArchiveIn(_folder), "latest"));
 
         await node.StartAsync($"archive.address = {Quoted.Hocon(TemplateService.ArchiveIn(restored))}");
         await RestoredCalls.ReleaseAsync(node.Client);
@@ -110,7 +114,8 @@ public sealed class ReleasedKilledTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    private static async Task<OutboxPage[]> OutboxesAsync(WorkNode node) => [.. (await OutboxClient.ReadAllAsync(node.Client)).Values];
+    private static async Task<OutboxPage[]> OutboxesAsync(WorkNode node) =>
+        [.. (await OutboxClient.ReadAllAsync(node.Client)).Values];
 
     /// <param name="quickFee">Says who has answered the repeat of that call.</param>
     private async Task FinishBankAsync(WorkNode node, string quickFee)
@@ -118,12 +123,14 @@ public sealed class ReleasedKilledTests : IDisposable
         EntityClient entities = node.Entities;
         await Bank.WaitForTimersAsync(entities);
         await EntityContents.UntilAsync(async () => (await Bank.WalletAsync(entities, "carl")).Fees.Count > 0);
-        Assert.Contains(await KilledSet.DeadLettersAsync(node), letter => letter.Reason.Contains("Held:", StringComparison.Ordinal));
+        Assert.Contains(await KilledSet.DeadLettersAsync(node), letter =>
+            letter.Reason.Contains("Held:", StringComparison.Ordinal));
         Assert.Empty(_provider.Attempts.Intersect(Instalments, StringComparer.Ordinal));
 
         await ForceHeldCallsAsync(node);
 
-        await EntityContents.UntilAsync(async () => (await OutboxesAsync(node)).All(page => page.PendingCount + page.DeadCount == 0));
+        await EntityContents.UntilAsync(
+            async () => (await OutboxesAsync(node)).All(page => page.PendingCount + page.DeadCount == 0));
         Assert.Equal(Bank.FinalBalances, await Bank.BalancesAsync(entities));
         Assert.Equal([quickFee], (await Bank.WalletAsync(entities, "anna")).Fees);
         Assert.Equal(["reader: slow-fee"], (await Bank.WalletAsync(entities, "carl")).Fees);
@@ -137,7 +144,8 @@ public sealed class ReleasedKilledTests : IDisposable
     private static async Task ForceHeldCallsAsync(WorkNode node)
     {
         var held = new DeadLetterFilter { Reason = "Held:" };
-        OutboxClient[] outboxes = [.. (await node.DescribeAsync()).Map.Shards.Select(shard => new OutboxClient(node.Client, shard.Group))];
+        OutboxClient[] outboxes =
+            [.. (await node.DescribeAsync()).Map.Shards.Select(shard => new OutboxClient(node.Client, shard.Group))];
         await EntityContents.UntilAsync(async () =>
         {
             await Task.WhenAll(outboxes.Select(outbox => outbox.RequeueMatchingAsync(held, force: true)));
@@ -152,7 +160,8 @@ public sealed class ReleasedKilledTests : IDisposable
 
         // A restore gives its cluster a new id.
         using IArchiveStore archive = ArchiveStores.Open(TemplateService.ArchiveIn(_folder));
-        string cluster = new ArchiveReader(new ArchiveObjects(archive, CancellationToken.None)).Find(time: null).Manifest.Cluster;
+        string cluster =
+            new ArchiveReader(new ArchiveObjects(archive, CancellationToken.None)).Find(time: null).Manifest.Cluster;
         await node.StartAsync($"cluster.id = {cluster}");
         return node;
     }
@@ -160,7 +169,8 @@ public sealed class ReleasedKilledTests : IDisposable
     private async Task ExtractAsync(string version, string host, string scene)
     {
         await ZipFile.ExtractToDirectoryAsync(Release.PathOf(version, $"{KilledSet.NameOf(host, scene)}.zip"), _folder);
-        _firstKeys = JsonSerializer.Deserialize<Dictionary<string, string>>(await File.ReadAllTextAsync(Path.Combine(_folder, KilledSet.KeysFile)))!;
+        string keys = await File.ReadAllTextAsync(Path.Combine(_folder, KilledSet.KeysFile));
+        _firstKeys = JsonSerializer.Deserialize<Dictionary<string, string>>(keys)!;
     }
 }
 

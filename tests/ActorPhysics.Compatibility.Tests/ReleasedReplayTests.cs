@@ -3,7 +3,9 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Compatibility.Tests;
 
-/// <summary>Replicas replay a log from different snapshots, so every build must get the same bytes from a released log.</summary>
+/// <summary>
+/// Replicas replay a log from different snapshots, so every build must get the same bytes from a released log.
+/// </summary>
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReleasedReplayTests
 {

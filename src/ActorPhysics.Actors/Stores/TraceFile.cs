@@ -44,7 +44,8 @@ internal sealed class TraceFile : IDisposable
         }
     }
 
-    public static bool OverwritesInPlace(string fileSystem) => InPlaceFormats.Contains(fileSystem, StringComparer.Ordinal);
+    public static bool OverwritesInPlace(string fileSystem) =>
+        InPlaceFormats.Contains(fileSystem, StringComparer.Ordinal);
 
     /// <summary>Empty if the file is missing or unreadable.</summary>
     public static byte[] Read(string path, int maxBytes)

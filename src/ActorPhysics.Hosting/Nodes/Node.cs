@@ -111,7 +111,9 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         }
     }
 
-    /// <summary>The first step of <see cref="StopAsync"/>, for a host that has other services to stop before the rest.</summary>
+    /// <summary>
+    /// The first step of <see cref="StopAsync"/>, for a host that has other services to stop before the rest.
+    /// </summary>
     internal Task DrainCallsAsync() => _loop is { } loop && Volatile.Read(ref _stopping) == 0
         ? Task.WhenAny(InvokeAsync(loop, Core.DrainCallsAsync).Unwrap(), Completion)
         : Task.CompletedTask;

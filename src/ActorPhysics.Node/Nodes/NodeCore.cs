@@ -303,7 +303,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         }
     }
 
-    /// <summary>How long <see cref="DrainCallsAsync"/> can take, with the cancellation of the calls that outlast their time.</summary>
+    /// <summary>
+    /// How long <see cref="DrainCallsAsync"/> can take, with the cancellation of the calls that outlast their time.
+    /// </summary>
     public static TimeSpan DrainLimitOf(NodeOptions options) => options.Effects.DrainTimeout + TimeSpan.FromSeconds(5);
 
     /// <summary>The first step of an orderly stop. Call it on the loop. It ends in time even if the loop does not go on.</summary>

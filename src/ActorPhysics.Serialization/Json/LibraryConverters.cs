@@ -13,10 +13,15 @@ public sealed class LibraryConverters : JsonConverterFactory
     /// <summary>The serializer refuses a converter for a type that has subtypes, so this resolver leaves those to the library's options.</summary>
     public static DefaultJsonTypeInfoResolver NewResolver() => new() { Modifiers = { HideSubtypes } };
 
-    /// <summary>Whether a subtype is written as its base type would write it, so that a reader who knows only that gets it whole.</summary>
+    /// <summary>
+    /// Whether a subtype is written as its base type would write it, so that a reader who knows only that gets it
+    /// whole.
+    /// </summary>
     public bool NamesSubtypes { get; init; }
 
-    /// <summary>The most basic type whose library's options write this one under its name; the type itself if there is none.</summary>
+    /// <summary>
+    /// The most basic type whose library's options write this one under its name; the type itself if there is none.
+    /// </summary>
     public static Type NamingBaseOf(Type type) => TypeShape.Lineage(type).Concat(type.GetInterfaces())
         .Where(LibraryOptions.AreDeclaredFor)
         .LastOrDefault(each => NamesAsSubtype(LibraryOptions.ContractOf(each), type)) ?? type;
@@ -27,7 +32,8 @@ public sealed class LibraryConverters : JsonConverterFactory
     {
         JsonTypeInfo contract = LibraryOptions.ContractOf(typeToConvert);
         JsonTypeInfo writing = NamesSubtypes ? LibraryOptions.ContractOf(NamingBaseOf(typeToConvert)) : contract;
-        return (JsonConverter)Activator.CreateInstance(typeof(Converter<>).MakeGenericType(typeToConvert), contract, writing)!;
+        return (JsonConverter)Activator.CreateInstance(
+            typeof(Converter<>).MakeGenericType(typeToConvert), contract, writing)!;
     }
 
     internal static bool Convert(JsonTypeInfo info) => info.Converter.GetType().DeclaringType == typeof(LibraryConverters);
@@ -44,7 +50,8 @@ public sealed class LibraryConverters : JsonConverterFactory
     }
 
     private static bool NamesAsSubtype(JsonTypeInfo contract, Type type) =>
-        contract.PolymorphismOptions?.DerivedTypes.Any(each => each.DerivedType == type && each.TypeDiscriminator is not null) == true;
+        contract.PolymorphismOptions?.DerivedTypes.Any(
+            each => each.DerivedType == type && each.TypeDiscriminator is not null) == true;
 
     private static void HideSubtypes(JsonTypeInfo info)
     {
@@ -61,7 +68,8 @@ public sealed class LibraryConverters : JsonConverterFactory
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
-            if (writing is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null } && value!.GetType() != typeof(T))
+            if (writing is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null }
+                && value!.GetType() != typeof(T))
             {
                 throw new NotSupportedException($"Its options would write a {value.GetType().Name} as a plain {typeof(T).Name}.");
             }

@@ -9,15 +9,18 @@ internal static class NodeCase
         "It has a JsonObject that ignores the case of names, as the options for the web make it, and would come back "
         + "as one that does not. Store JsonNode.Parse(node.ToJsonString()), and use the exact names.";
 
-    public static bool IsIgnoredIn(JsonNode? node, int depth = 0) => depth <= PayloadOptions.Lenient.MaxDepth && node switch
-    {
-        JsonObject { Options.PropertyNameCaseInsensitive: true } => true,
-        JsonObject members => MembersOf(members).Any(each => IsIgnoredIn(each.Value, depth + 1)),
-        JsonArray items => items.Any(item => IsIgnoredIn(item, depth + 1)),
-        _ => false,
-    };
+    public static bool IsIgnoredIn(JsonNode? node, int depth = 0) =>
+        depth <= PayloadOptions.Lenient.MaxDepth && node switch
+        {
+            JsonObject { Options.PropertyNameCaseInsensitive: true } => true,
+            JsonObject members => MembersOf(members).Any(each => IsIgnoredIn(each.Value, depth + 1)),
+            JsonArray items => items.Any(item => IsIgnoredIn(item, depth + 1)),
+            _ => false,
+        };
 
-    /// <summary>An object that was parsed with a name twice cannot be opened, and so nobody has put a value into it.</summary>
+    /// <summary>
+    /// An object that was parsed with a name twice cannot be opened, and so nobody has put a value into it.
+    /// </summary>
     public static KeyValuePair<string, JsonNode?>[] MembersOf(JsonObject members)
     {
         try

@@ -35,12 +35,14 @@ public sealed class NodeCaseTests
     [Fact]
     public void A_machine_refuses_to_capture_an_object_that_ignores_case()
     {
-        Exception refusal = Assert.ThrowsAny<Exception>(() => StateCapture.Json(new ToolState { Arguments = FromWeb() }).WriteTo(Stream.Null));
+        Exception refusal = Assert.ThrowsAny<Exception>(
+            () => StateCapture.Json(new ToolState { Arguments = FromWeb() }).WriteTo(Stream.Null));
 
         Assert.Contains(Remedy, refusal.Message, StringComparison.Ordinal);
     }
 
-    private static JsonObject FromWeb() => JsonSerializer.Deserialize<JsonObject>("""{"Query":"tea"}""", JsonSerializerOptions.Web)!;
+    private static JsonObject FromWeb() =>
+        JsonSerializer.Deserialize<JsonObject>("""{"Query":"tea"}""", JsonSerializerOptions.Web)!;
 
     public sealed record Parse(string Place);
 
@@ -65,7 +67,9 @@ public sealed class NodeCaseTests
             }
             else
             {
-                State.Arguments = parse.Place == "member" ? FromWeb() : new JsonObject { ["all"] = new JsonArray(FromWeb()) };
+                State.Arguments = parse.Place == "member"
+                    ? FromWeb()
+                    : new JsonObject { ["all"] = new JsonArray(FromWeb()) };
             }
         }
     }

@@ -59,7 +59,8 @@ public sealed class TextPositionTests
         byte[] pieces = [.. PieceJson.ToLine<Part>(new Words("as base")), .. PieceJson.ToLine(new Words("as itself"))];
         byte[] nested = PieceJson.ToLine(new[] { new Words("in an array") });
 
-        Assert.Equal(["as base", "as itself"], PieceJson.Read<Part>(pieces).Select(part => Assert.IsType<Words>(part).Text));
+        Assert.Equal(
+            ["as base", "as itself"], PieceJson.Read<Part>(pieces).Select(part => Assert.IsType<Words>(part).Text));
         Assert.Equal(["as base", "as itself"], PieceJson.Read<Words>(pieces).Select(words => words.Text));
         Assert.Equal("in an array", Assert.IsType<Words>(PieceJson.Read<Part[]>(nested)[0][0]).Text);
         Assert.Equal("saved", Assert.IsType<Words>(attempt.ReadCheckpoint<Part>()).Text);

@@ -169,6 +169,7 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
               coordinated-shutdown.run-by-actor-system-terminate = off
             }
             """);
-        return ActorSystem.Create(Name, BootstrapSetup.Create().WithConfig(config).WithActorPhysics(Register, effects => AddDestinations(effects)));
+        return ActorSystem.Create(Name,
+            BootstrapSetup.Create().WithConfig(config).WithActorPhysics(Register, effects => AddDestinations(effects)));
     }
 }

@@ -133,7 +133,8 @@ internal static class Bank
         && (await PayrollAsync(entities)).HasEnded);
 
     public static async Task<string> BalancesAsync(EntityClient entities) =>
-        string.Join(", ", await Task.WhenAll(Owners.Select(async owner => $"{owner} {(await WalletAsync(entities, owner)).Cents}")));
+        string.Join(", ",
+            await Task.WhenAll(Owners.Select(async owner => $"{owner} {(await WalletAsync(entities, owner)).Cents}")));
 
     public static async Task<WalletState> WalletAsync(EntityClient entities, string owner) =>
         (await entities.States<WalletState>().GetAsync(owner))!;
@@ -141,5 +142,6 @@ internal static class Bank
     public static async Task<SubscriptionState> SubscriptionAsync(EntityClient entities) =>
         (await entities.States<SubscriptionState>().GetAsync("paper"))!;
 
-    public static async Task<PayrollState> PayrollAsync(EntityClient entities) => (await entities.States<PayrollState>().GetAsync("march"))!;
+    public static async Task<PayrollState> PayrollAsync(EntityClient entities) =>
+        (await entities.States<PayrollState>().GetAsync("march"))!;
 }

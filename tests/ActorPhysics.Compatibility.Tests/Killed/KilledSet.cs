@@ -11,7 +11,9 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Compatibility.Tests.Killed;
 
-/// <summary>Writes the data sets of nodes that were killed. An orderly stop would end their calls and cut their logs.</summary>
+/// <summary>
+/// Writes the data sets of nodes that were killed. An orderly stop would end their calls and cut their logs.
+/// </summary>
 internal sealed class KilledSet(string host, string folder, CommandLine tool)
 {
     public const string Calls = "calls";
@@ -36,7 +38,8 @@ internal sealed class KilledSet(string host, string folder, CommandLine tool)
 
     public static string NameOf(string host, string scene) => $"{host}-{scene}";
 
-    public static WorkNode NodeIn(string host, string folder, Provider provider, (string Archive, string Time)? restore = null) =>
+    public static WorkNode NodeIn(
+        string host, string folder, Provider provider, (string Archive, string Time)? restore = null) =>
         new(host, folder, machines =>
         {
             Studio.Register(machines);
@@ -67,7 +70,8 @@ internal sealed class KilledSet(string host, string folder, CommandLine tool)
     }
 
     private static Task WaitForArchiveAsync(WorkNode node, string folder) =>
-        TemplateService.WaitForArchiveAsync(folder, () => node.Entities.Get<Wallet>("traveller").AskAsync(new Deposit(1)));
+        TemplateService.WaitForArchiveAsync(
+            folder, () => node.Entities.Get<Wallet>("traveller").AskAsync(new Deposit(1)));
 
     private static async Task WaitForRepeatAsync(WorkNode node)
     {
@@ -79,14 +83,17 @@ internal sealed class KilledSet(string host, string folder, CommandLine tool)
     private static async Task SplitAsync(WorkNode node)
     {
         int shards = (await node.DescribeAsync()).Map.Shards.Length;
-        await new ControlClient(node.Client).SplitIntoAsync(WorkNode.Space, 2 * shards, timeout: FeatureCluster.Timeout);
+        await new ControlClient(node.Client).SplitIntoAsync(
+            WorkNode.Space, 2 * shards, timeout: FeatureCluster.Timeout);
     }
 
     /// <summary>The archive gets its only base before any work, so a replay of it applies every command.</summary>
-    private async Task<WorkNode> StartAsync(string data, string setting = "", (string Archive, string Time)? restore = null)
+    private async Task<WorkNode> StartAsync(
+        string data, string setting = "", (string Archive, string Time)? restore = null)
     {
         WorkNode node = NodeIn(host, data, _provider, restore);
-        await node.StartAsync($"archive {{ address = {Quoted.Hocon(TemplateService.ArchiveIn(data))}, interval = 1 s }}", setting);
+        await node.StartAsync(
+            $"archive {{ address = {Quoted.Hocon(TemplateService.ArchiveIn(data))}, interval = 1 s }}", setting);
         await WaitForArchiveAsync(node, data);
         return node;
     }
@@ -113,13 +120,16 @@ internal sealed class KilledSet(string host, string folder, CommandLine tool)
     {
         WorkNode node = await StartAsync(folder, EarlySnapshots);
         string[] lines = await File.ReadAllLinesAsync(await ExportAsync(await RunBankAsync(node, folder)));
-        using Process import = tool.Start("entities", "import", "-", "--force", "--nodes", node.ClientAddress, "--timeout", "2m");
-        foreach (string line in lines.Where(line => JsonElement.Parse(line).GetProperty("id").GetString() is "anna" or "carl"))
+        using Process import =
+            tool.Start("entities", "import", "-", "--force", "--nodes", node.ClientAddress, "--timeout", "2m");
+        foreach (string line in lines.Where(
+            line => JsonElement.Parse(line).GetProperty("id").GetString() is "anna" or "carl"))
         {
             await import.StandardInput.WriteLineAsync(line);
         }
 
-        await EntityContents.UntilAsync(async () => await Bank.BalancesAsync(node.Entities) == "anna 100, bert 1115, carl 100, dora 120");
+        await EntityContents.UntilAsync(
+            async () => await Bank.BalancesAsync(node.Entities) == "anna 100, bert 1115, carl 100, dora 120");
         import.Kill();
         return node;
     }
@@ -153,7 +163,8 @@ internal sealed class KilledSet(string host, string folder, CommandLine tool)
         }
 
         await Bank.WaitForTimersAsync(node.Entities);
-        await EntityContents.UntilAsync(async () => (await Bank.SubscriptionAsync(node.Entities)).Paid.Count == Subscription.Instalments);
+        await EntityContents.UntilAsync(
+            async () => (await Bank.SubscriptionAsync(node.Entities)).Paid.Count == Subscription.Instalments);
         await EntityContents.UntilAsync(() => Task.FromResult(_provider.Keys.ContainsKey("slow-fee")));
         await node.Entities.Get<Wallet>("bert").AskAsync(new Deposit(1000));
         await WaitForArchiveAsync(node, data);
@@ -165,7 +176,8 @@ internal sealed class KilledSet(string host, string folder, CommandLine tool)
         string file = Path.Combine(folder, ExportFile);
         foreach (string type in Bank.Types)
         {
-            string lines = await tool.RunAsync("entities", "export", type, "--backup", TemplateService.ArchiveIn(folder), "--at", time);
+            string lines = await tool.RunAsync(
+                "entities", "export", type, "--backup", TemplateService.ArchiveIn(folder), "--at", time);
             await File.AppendAllTextAsync(file, lines);
         }
 

@@ -33,7 +33,8 @@ internal sealed class Provider
     {
         var patient = new DestinationPolicy { Timeout = TimeSpan.FromMinutes(10) };
         effects.AddService<Render, string>(Logged, RenderAsync).SetPolicy(Logged, patient);
-        effects.AddService<Render, string>(Limited, RenderAsync).SetPolicy(Limited, patient with { MaxRunningPerKey = 1 });
+        effects.AddService<Render, string>(Limited, RenderAsync)
+            .SetPolicy(Limited, patient with { MaxRunningPerKey = 1 });
         effects.AddService<Render, string>(Once, RenderAsync).SetPolicy(Once, patient with { MaxAttempts = 1 });
         effects.AddService<Invoice, string>(Invoices, (invoice, key, _) => Task.FromResult(Charge(invoice.Name, key)));
     }

@@ -10,22 +10,28 @@ using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Compatibility.Tests.Killed;
 
-/// <summary>Replays the archives of the data sets without a node, and hashes the whole state of each shard of entities.</summary>
+/// <summary>
+/// Replays the archives of the data sets without a node, and hashes the whole state of each shard of entities.
+/// </summary>
 internal static class ReplayHashes
 {
     public const string FileName = "replay-hashes.txt";
 
-    // A state's bytes name the newest version of the machine that the build knows. They end with two checksums, which cover that number.
+    // A state's bytes name the newest version of the machine that the build knows. They end with two checksums, which
+    // cover that number.
     private const int BuildVersionOffset = 56;
     private const int TrailerBytes = 20;
 
     /// <summary>The data sets that have an archive, such as <c>0.5.0/template-work</c>.</summary>
-    public static IEnumerable<string> SetsIn(string releases) => Directory.EnumerateFiles(releases, "*.zip", SearchOption.AllDirectories)
-        .Where(HasArchive)
-        .Select(zip => $"{Directory.GetParent(zip)!.Name}/{Path.GetFileNameWithoutExtension(zip)}")
-        .Order(StringComparer.Ordinal);
+    public static IEnumerable<string> SetsIn(string releases) =>
+        Directory.EnumerateFiles(releases, "*.zip", SearchOption.AllDirectories)
+            .Where(HasArchive)
+            .Select(zip => $"{Directory.GetParent(zip)!.Name}/{Path.GetFileNameWithoutExtension(zip)}")
+            .Order(StringComparer.Ordinal);
 
-    /// <summary>One line for each state that a shard has at a restore point: the set, the group, the log index and the hash.</summary>
+    /// <summary>
+    /// One line for each state that a shard has at a restore point: the set, the group, the log index and the hash.
+    /// </summary>
     public static string[] Of(string releases, string set)
     {
         string folder = Directory.CreateTempSubdirectory("actorphysics-replay-").FullName;
@@ -35,12 +41,14 @@ internal static class ReplayHashes
             using var key = new ArchiveKey();
             using IArchiveStore store = ArchiveStores.Open(TemplateService.ArchiveIn(folder));
             bool isWork = set.EndsWith("-work", StringComparison.Ordinal);
-            var archive = new ArchiveObjects(store, CancellationToken.None) { Keys = isWork ? BackupKeys.Load(key.KeyFile) : BackupKeys.None };
+            BackupKeys keys = isWork ? BackupKeys.Load(key.KeyFile) : BackupKeys.None;
+            var archive = new ArchiveObjects(store, CancellationToken.None) { Keys = keys };
             var reader = new ArchiveReader(archive);
 
             // Each replay of unfinished work reads its ballast, so only the last point is taken.
             IEnumerable<LogTime?> times = isWork ? [null] : TimesOfPoints(archive, reader.Find(time: null));
-            return [.. times.SelectMany(time => HashShards(reader, time)).Distinct(StringComparer.Ordinal).Select(line => $"{set} {line}")];
+            IEnumerable<string> states = times.SelectMany(time => HashShards(reader, time));
+            return [.. states.Distinct(StringComparer.Ordinal).Select(state => $"{set} {state}")];
         }
         finally
         {

@@ -60,7 +60,8 @@ internal sealed class Preview : Process<PreviewState>
         MoveTo(Shooting);
     }
 
-    private Step Shooting() => CallAll(Provider.Logged, State.Names.Select(name => new Render(name)), then: Shot, atOnce: 2);
+    private Step Shooting() =>
+        CallAll(Provider.Logged, State.Names.Select(name => new Render(name)), then: Shot, atOnce: 2);
 
     private Step Shot(Answers<Render, string> clips)
     {
@@ -72,9 +73,11 @@ internal sealed class Preview : Process<PreviewState>
 internal sealed class Video : Entity<VideoState>
 {
     public void Handle(Upload upload) =>
-        Call(upload.Destination, new Render(upload.Name), new CallOptions { LimitKey = upload.Account, IsUnordered = true });
+        Call(upload.Destination, new Render(upload.Name),
+            new CallOptions { LimitKey = upload.Account, IsUnordered = true });
 
-    public void Handle(Answer<Render, string> answer) => State.Results.Add(answer.IsInDoubt ? "in doubt" : $"{answer.Reply}{answer.Failure}");
+    public void Handle(Answer<Render, string> answer) =>
+        State.Results.Add(answer.IsInDoubt ? "in doubt" : $"{answer.Reply}{answer.Failure}");
 }
 
 /// <summary>The scene of children and long calls.</summary>
@@ -108,7 +111,8 @@ internal static class Studio
 
     public static async Task<string> ResultOfAsync(EntityClient entities, string video)
     {
-        await EntityContents.UntilAsync(async () => (await entities.States<VideoState>().GetAsync(video))?.Results.Count > 0);
+        await EntityContents.UntilAsync(
+            async () => (await entities.States<VideoState>().GetAsync(video))?.Results.Count > 0);
         return (await entities.States<VideoState>().GetAsync(video))!.Results.Single();
     }
 }
