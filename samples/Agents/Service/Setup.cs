@@ -20,7 +20,14 @@ public static class Setup
         builder.Services.AddSingleton(Connect(settings)).AddSingleton(new FileStore(settings.Files)).AddSingleton<Model>().AddSingleton<Tools>();
         builder.Services.AddHttpClient(Tools.Destination, client => client.BaseAddress = settings.Tools);
         builder.Services.UseTenantValue("tenant").AddDestinationPolicy(
-            Model.Destination, new DestinationPolicy { Timeout = LongestCall, MaxAttempts = 6, MaxRunningPerKey = CallsPerTenant });
+            Model.Destination,
+            new DestinationPolicy
+            {
+                Timeout = LongestCall,
+                MaxAttempts = 6,
+                MaxRunningPerKey = CallsPerTenant,
+                ProxyRetries = false,
+            });
         builder.AddActorPhysics("agents", physics =>
         {
             physics.DrainSeconds = (int)LongestCall.TotalSeconds;
