@@ -59,7 +59,10 @@ public sealed class WorldKindsTests
     [Trait(TestLevel.Name, TestLevel.Gate)]
     public void An_operator_changes_the_number_of_replicas_and_the_shards_follow()
     {
-        SimulationResult result = Run(plan => plan is { ChangesReplicaCounts: true, Replacements.IsEmpty: true, Nodes: 3 }, withoutFaults: true);
+        // The operator asks only while it is idle, which it seldom is during a deployment.
+        SimulationResult result = Run(
+            plan => plan is { ChangesReplicaCounts: true, Replacements.IsEmpty: true, Nodes: 3, DeploymentAt: null },
+            withoutFaults: true);
 
         Assert.True(result.Counts.FaultKinds["SetReplicas"] > 0);
         Assert.True(result.Counts.FaultKinds["AddReplica"] > 0);
