@@ -92,13 +92,14 @@ public static class ActorPhysicsHostingExtensions
     }
 
     /// <summary>
-    /// Lets dependency injection supply the node's <see cref="EntityClient"/>, and has the host wait for running calls
-    /// before it stops any service. Akka.Hosting's own callback runs too late to add a service.
+    /// Lets dependency injection supply the node's <see cref="EntityClient"/>. Akka.Hosting's own callback runs too
+    /// late to add a service.
     /// </summary>
     public static IServiceCollection AddEntityClient(this IServiceCollection services) =>
         services
             .AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities)
-            .AddHostedService<EarlyDrain>();
+            .AddSingleton<EarlyDrain>()
+            .AddHostedService(provider => provider.GetRequiredService<EarlyDrain>());
 
     private static async Task StartOrRefuseAsync(ActorSystem system, IActorRegistry registry, HostedNode hosted, bool formsCluster)
     {
@@ -127,6 +128,7 @@ public static class ActorPhysicsHostingExtensions
         {
             MonitoredNodes.ByApplication.AddOrUpdate(application, node);
             NodeExit.Of(system).ReportTo(application, ServicesOf(system));
+            EarlyDrain.Ensure(application, ServicesOf(system), node);
         }
 
         // A stop waits for a short start, but not for a long recovery. The actors are registered all the same: later start-up steps may ask for them.

@@ -29,11 +29,18 @@ public sealed partial class HostStopTests : IDisposable
     private int _calls;
 
     [Theory]
-    [BothHosts]
-    public async Task Running_calls_end_before_a_later_service_stops_and_no_new_one_begins(Host host)
+    [InlineData("AddActorPhysics")]
+    [InlineData("WithActorPhysics")]
+    [InlineData("standalone")]
+    public async Task Running_calls_end_before_a_later_service_stops_and_no_new_one_begins(string host)
     {
         List<string>? notesAtStop = null;
-        WebApplicationBuilder builder = host == Host.Akka ? AkkaService() : StandaloneService();
+        WebApplicationBuilder builder = host switch
+        {
+            "AddActorPhysics" => AkkaService(),
+            "WithActorPhysics" => PlainAkkaService(),
+            _ => StandaloneService(),
+        };
         builder.Services.AddHostedService(services => new LaterService(
             onStopping: _callMayEnd.SetResult,
             onStop: async () =>
@@ -149,6 +156,18 @@ public sealed partial class HostStopTests : IDisposable
 
     private WebApplicationBuilder AkkaService() => NewBuilder().AddActorPhysics(
         "shop", physics => physics.AddEntity<Wallet>("wallet").ConfigureEffects((effects, _) => AddCards(effects)));
+
+    private WebApplicationBuilder PlainAkkaService()
+    {
+        WebApplicationBuilder builder = NewBuilder();
+        builder.Services.AddSingleton(all => all.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
+        builder.Services.AddAkka("shop", akka => akka.WithActorPhysics(physics =>
+        {
+            physics.DataDirectory = $"{_folder}/node";
+            physics.AddEntity<Wallet>("wallet").ConfigureEffects((effects, _) => AddCards(effects));
+        }));
+        return builder;
+    }
 
     private WebApplicationBuilder StandaloneService()
     {
