@@ -1,8 +1,9 @@
 namespace ActorPhysics.Entities;
 
 /// <summary>
-/// Says of a timer's message that its work does no harm if it is done again under new idempotency keys, as when it polls. Its calls are then not
-/// held for the periods that a restore or put-back makes the timer skip. See docs/guide/entities-calls.md.
+/// Says of the message of a repeating timer or a schedule that one period more or less does no harm, as when it polls.
+/// A period that it misses or fails then leaves no record of its own, and its calls are not in doubt for the periods
+/// that a restore or put-back makes it skip. See docs/operations/entities.md.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct, Inherited = false)]
 public sealed class MaySkipPeriodsAttribute : Attribute;

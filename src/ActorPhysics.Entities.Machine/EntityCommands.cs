@@ -173,6 +173,7 @@ internal static class EntityCommands
         Outcome outcome = write.Commit.Outcomes[place];
         bool queuesWork = outcome.Timers.Count + outcome.Sends.Count > 0 || outcome.ReleasesAnswers is not null;
         OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && queuesWork ? IdsOf(write, outcome) : null;
+        ChildErasuresFeature.KeepChildren(write, outcome);
         if (outcome.Erases)
         {
             ErasuresFeature.Begin(write, outcome);
@@ -224,11 +225,21 @@ internal static class EntityCommands
             : SharedReceipts.IsNoted(write.Tables, write.Entity, origin) ? ReceiptKind.Kept
             : ReceiptKind.Expiring;
         Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context, kind);
+        if (outcome.Missed is { MakeUps.Count: 0 } missed && !EndsTimer(outcome, origin.Timer)
+            && TimerRows.FindAwaited(write.Tables, write.Entity, origin) is { } timer)
+        {
+            PeriodRecords.NoteMissed(write.Tables, write.Context, write.Entity, timer, missed);
+        }
+
         if (origin.TimerToken != 0 && (!write.Context.IsDecided || TimerRows.FindAwaited(write.Tables, write.Entity, origin) is not null))
         {
             TimerRows.Complete(write.Tables, write.Context, write.Entity, origin.Timer, outcome.NextDue, outcome);
         }
     }
+
+    /// <summary>A firing that stops its timer's repeats would have done so on time too, so no later period was owed.</summary>
+    private static bool EndsTimer(Outcome outcome, string name) => outcome.Deleted || outcome.Erases
+        || outcome.Timers.LastOrDefault(timer => timer.Name == name) is { PeriodMs: 0, Schedule: null };
 
     /// <summary>Watchers do not see a deletion that the same transaction undoes. Only a transaction's outcomes lack a reply.</summary>
     private static bool IsSeenAsDeletion(in EntityWrite write, int place)

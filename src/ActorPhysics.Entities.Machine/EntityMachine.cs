@@ -191,8 +191,14 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public IEnumerable<DeadEffect> ReadDead() => OwedListing.ReadDead(Tables);
 
-    public DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now) =>
-        DeadLetters.Change(Tables, new ApplyContext(Coordinate: default, Ordinal: default, now), filter, action, after);
+    /// <summary>The context lacks the version, as it did when the logs of earlier releases were written.</summary>
+    public DeadLetterChange ChangeDead(
+        DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now, int machineVersion)
+    {
+        var context = new ApplyContext(Coordinate: default, Ordinal: default, now);
+        bool keepsOrder = machineVersion >= EntityRequests.SafeDefaultsVersion;
+        return new LetterChange(Tables, context, filter, action, keepsOrder).Apply(after);
+    }
 
     public string? ValidateCommand(ReadOnlySpan<byte> command) => EntityRequests.TryRead(command, isQuery: false, out _) ? null : EntityRequests.Malformed;
 

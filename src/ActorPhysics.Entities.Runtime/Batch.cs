@@ -224,7 +224,7 @@ internal sealed partial class Batch(
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             if (known.Ignores(call.Call.Message))
             {
-                runtime.Log.Ignored(known, call.Call);
+                LateMessages.RequireNoLostReply(call.Call.Message);
                 return (new Outcome { Reply = new CallReply() }, null);
             }
 
@@ -235,12 +235,18 @@ internal sealed partial class Batch(
             (Outcome outcome, StoredState after) = await HandleAsync(handling).ConfigureAwait(false);
             if (isLate)
             {
-                outcome = LateMessages.OnlySendsOf(call.Call, Marks.Erasure, outcome);
+                bool outlasts = known.FindHandler(call.Call.Message.Name)?.OutlastsErasure == true;
+                outcome = LateMessages.OnlySendsOf(call.Call, Marks.Erasure, outcome, outlasts);
                 after = State;
             }
             else if (Marks is { Erasure: { } erasure, IsPutBack: false })
             {
                 LateMessages.RequireNoReturn(call.Call, erasure, exists: !State.Bytes.IsEmpty, outcome, nowMs);
+            }
+
+            if (!isLate && State.Bytes.IsEmpty && LateMessages.NeedsEntity(call.Call, Marks, Commit, machineVersion))
+            {
+                LateMessages.KeepDeleted(owner.Key, outcome, after);
             }
 
             if (call.IsDelivery)
@@ -255,7 +261,11 @@ internal sealed partial class Batch(
                 runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
             }
 
-            runtime.Types.CronWarnings.Check(call.Call.Schedule, known, services.Flows.Logger);
+            if (Marks.FiringRepeats && call.Origin.TimerToken != 0)
+            {
+                outcome.Missed ??= Periods.MissedBy(call.Call, known, nowMs);
+            }
+
             outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
             outcome.FitTo(MachineVersion, State.Bytes);
             State = after;

@@ -19,6 +19,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
 
     public ulong DueOfFiring { get; init; }
 
+    /// <summary>Whether that firing is of a periodic or calendar timer.</summary>
+    public bool FiringRepeats { get; init; }
+
     public TimeRange? FirstRunOfFiring { get; init; }
 
     public TimerDoubt DoubtOfFiring { get; init; }
@@ -45,6 +48,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
 
     /// <summary>Of such an entity too. See <see cref="UnsentMessages.MayHaveYounger"/>.</summary>
     public bool HasYoungerMessages { get; init; }
+
+    /// <summary>Whether a deletion has marked the entity's own messages of the batch, perhaps after they had left their lane.</summary>
+    public bool OwnWorkNeedsEntity { get; init; }
 
     /// <summary>Whether the shard has an <see cref="ImportHold"/>.</summary>
     public bool IsImportHeld { get; init; }
@@ -79,6 +85,12 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
             };
         }
 
+        if (batch.Find(static each => each.Call is { Queued.Number: not 0, Settles: not null }) is { } own
+            && tables.Rows.ReadHead(entity).Version == 0)
+        {
+            marks = marks with { OwnWorkNeedsEntity = tables.Lanes.Find(own.Call.Settles.Lane.Span) is { Head.NeedsEntity: true } };
+        }
+
         ulong token = batch[0].Call.Repair?.PutBack is null ? 0 : PutBacksFeature.TokenOf(tables, entity);
         Tombstone? erasure = Tombstones.Find(tables, entity);
         bool isPutBack = UnfinishedErasures.IsPutBack(tables, entity, erasure);
@@ -91,6 +103,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         Firing = EffectIds.OfFiring(entity, timer),
         HeadStartOfFiring = HeadStart.Of(tables, timer, now),
         DueOfFiring = timer.Due,
+        FiringRepeats = timer is not { PeriodMs: 0, Schedule: null },
         FirstRunOfFiring = timer.FirstRun,
         DoubtOfFiring = TimerDoubt.Read(tables, entity, timer, now),
     };

@@ -14,7 +14,6 @@ namespace ActorPhysics.Entities.Runtime;
 internal sealed partial class HandlerLog(NodeCore node)
 {
     private readonly ConcurrentDictionary<EntityType, bool> _distrusted = [];
-    private readonly ConcurrentDictionary<(EntityType, string), bool> _ignored = [];
     private readonly RepairLog _repairs = new(node.Loop, node.Logger);
 
     /// <summary>A refusal is news only if no caller hears it. Timers and messages are retried, so their failures are summarized.</summary>
@@ -40,15 +39,6 @@ internal sealed partial class HandlerLog(NodeCore node)
         if (fault is not (null or RefusedException))
         {
             HandlerFailed(node.Logger, fault, entity.ToStringUtf8(), message.Name);
-        }
-    }
-
-    /// <summary>Logs once for each type and request that a late reply has no handler. Callable from any thread.</summary>
-    public void Ignored(EntityType type, EntityCall call)
-    {
-        if (call.Message is { StepTag: 0, Answer.HasBody: true } && _ignored.TryAdd((type, call.Message.Name), true))
-        {
-            ReplyIgnored(node.Logger, call.Key.ToStringUtf8(), call.Message.Name);
         }
     }
 
@@ -90,11 +80,6 @@ internal sealed partial class HandlerLog(NodeCore node)
         Level = LogLevel.Warning,
         Message = "A copy of a state of '{Type}' differed from its stored form, so these states are now decoded for every call. Please report this")]
     private static partial void CopiesDiffer(ILogger logger, string type);
-
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "A request of {Entity} took effect after its time-out. Such replies are dropped unless you add a handler for {Answer}")]
-    private static partial void ReplyIgnored(ILogger logger, string entity, string answer);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Entity {Entity} failed to handle {Request}, and nothing was changed")]
     private static partial void HandlerFailed(ILogger logger, Exception fault, string entity, string request);

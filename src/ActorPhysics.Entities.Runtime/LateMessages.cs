@@ -1,11 +1,14 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Clocks;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Keeps a message from before an erasure from bringing the entity back. See docs/design/erasure.md.</summary>
+/// <summary>Keeps a message from before an erasure or a deletion from bringing the entity back. See docs/design/erasure.md.</summary>
 internal static class LateMessages
 {
     /// <summary>A job has seen its receiver exist. If that is erased now, the message is the earlier one, whatever the clocks say.</summary>
@@ -57,9 +60,10 @@ internal static class LateMessages
         && (!StepSignal.In(call.Message).HasGivenId || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin)));
 
     /// <summary>All that counts of a handler that got an own message. A refusal leaves a dead letter, and the sends still go out.</summary>
-    public static Outcome OnlySendsOf(EntityCall call, Tombstone? erasure, Outcome outcome) => new()
+    /// <param name="outlasts">Whether the type of the message or request has <see cref="OutlastsErasureAttribute"/>.</param>
+    public static Outcome OnlySendsOf(EntityCall call, Tombstone? erasure, Outcome outcome, bool outlasts) => new()
     {
-        Reply = MayBeMissed(call, erasure, outcome)
+        Reply = MayBeMissed(call, erasure, outcome, outlasts)
             ? new CallReply { Kind = ReplyKind.Refused, Reason = "It is from before an erasure, so its effect on the state was not kept." }
             : new CallReply { IsErased = true },
         Sends = { outcome.Sends.Select(send => new Send(send) { AfterErasure = ErasedWork.Unanswered }) },
@@ -94,6 +98,38 @@ internal static class LateMessages
         }
     }
 
+    /// <summary>Whether the message must not create its receiver.</summary>
+    /// <param name="earlier">What the handlers before it in its batch have done.</param>
+    public static bool NeedsEntity(EntityCall call, EntityMarks marks, Commit earlier, int machineVersion) =>
+        call.Queued is { NeedsEntity: true }
+        || (call.Queued is { Number: not 0 } && machineVersion >= EntityRequests.SafeDefaultsVersion
+            && (marks.OwnWorkNeedsEntity || earlier.Outcomes.Any(static each => each is { Deleted: true, Erases: false })));
+
+    /// <summary>Judges a handler that has not found the entity for which its message was meant. It may still send a refund.</summary>
+    /// <exception cref="RefusedException">It would create the entity again, so its message becomes a dead letter.</exception>
+    public static void KeepDeleted(ByteString entity, Outcome outcome, StoredState after)
+    {
+        if (!after.Bytes.IsEmpty)
+        {
+            throw new RefusedException(
+                "The entity was deleted or has expired, and this would create it again. Drop it, or requeue it once its "
+                + "handler stores nothing while Exists is false.");
+        }
+
+        DeletedEntities.MarkSends(outcome, entity);
+    }
+
+    /// <summary>Judges a late answer that has no handler. A refusal needs none, because its request has had no effect.</summary>
+    /// <exception cref="RefusedException">The request has taken effect, so its answer becomes a dead letter.</exception>
+    public static void RequireNoLostReply(Message late)
+    {
+        if (Questions.IsLateAnswer(late) && !late.Answer.HasRefusal && !StepTags.DropsLateAnswer(late.StepTag))
+        {
+            throw new RefusedException(
+                $"The request took effect after its time-out. Add a handler for {late.Name[..^1]}, TReply>, which may be empty.");
+        }
+    }
+
     /// <summary>Tells the sender that the receiver's erasure may have caused a failure, so that its own erasure spares the letter.</summary>
     /// <param name="exists">Whether the handler has found an entity.</param>
     public static CallReply NoteErasureIn(CallReply reply, EntityCall call, Tombstone? erasure, bool exists)
@@ -118,10 +154,10 @@ internal static class LateMessages
         outcome.HasState || outcome.Events.Count + outcome.Collections.Count > 0 || outcome.Timers.Any(timer => timer.Message is not null);
 
     /// <summary>Whether a payment, or something that a kept state needs, may be lost. A handler that only sends a refund has dealt with it.</summary>
-    private static bool MayBeMissed(EntityCall call, Tombstone? erasure, Outcome outcome)
+    private static bool MayBeMissed(EntityCall call, Tombstone? erasure, Outcome outcome, bool outlasts)
     {
         bool isFailedPayment = call.Queued.OutlastsErasure && TellsOfFailure(call.Message);
-        if (erasure?.Effects is { GoesOn: true } || isFailedPayment || (call.Queued.OutlastsErasure && Stores(outcome)))
+        if (erasure?.Effects is { GoesOn: true } || isFailedPayment || (outlasts && Stores(outcome)))
         {
             bool hasActed = outcome.Erases || outcome.Sends.Count > 0;
             hasActed |= StepTags.IsCancellable(call.Message.StepTag) && StepTags.NeedsNoHandler(call.Message);

@@ -64,12 +64,12 @@ public abstract class Entity
     /// Sets a durable timer that fires by the calendar, in place of any other of that name. Times that pass during an outage are skipped.
     /// </summary>
     /// <param name="cron">
-    /// Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds. Unlike in crontab, the day of the month and the weekday
-    /// must both match.
+    /// Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds. With a day of the month too, write the
+    /// weekday as <c>&amp;FRI</c> if both must match, or as <c>|FRI</c> if either is enough.
     /// </param>
     /// <param name="timeZone">An IANA id, such as <c>Europe/Berlin</c>, or <c>UTC</c>. Every node must know it.</param>
     /// <param name="message">This entity handles it each time.</param>
-    /// <exception cref="ArgumentException">The expression is malformed or never occurs, or the time zone is unknown.</exception>
+    /// <exception cref="ArgumentException">The expression is malformed, ambiguous or never occurs, or the time zone is unknown.</exception>
     protected void SetCronTimer(string name, string cron, string timeZone, object message)
     {
         ArgumentNullException.ThrowIfNull(message);

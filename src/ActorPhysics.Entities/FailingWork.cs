@@ -2,7 +2,7 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>A timer, message or call whose last attempt has failed.</summary>
+/// <summary>A timer, message or call whose last attempt has failed, or the periods that a timer has missed.</summary>
 public sealed class FailingWork
 {
     internal FailingWork(string id, FailureRow row)
@@ -27,7 +27,7 @@ public sealed class FailingWork
     public bool IsGivenUp { get; }
 }
 
-/// <summary>The failing work of one entity type, oldest first.</summary>
+/// <summary>The failing work of one entity type, oldest first. Missed periods come last.</summary>
 public sealed class FailureList
 {
     internal FailureList(IReadOnlyList<FailingWork> items, bool mayHaveMore)

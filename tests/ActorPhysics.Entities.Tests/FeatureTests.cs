@@ -8,6 +8,7 @@ using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
@@ -47,7 +48,9 @@ public sealed partial class FeatureTests
     {
         // The person has had a former life, and was put back once.
         Commit(Person, new Outcome { Deleted = true, Erases = true });
-        Commit(Person, new Outcome { State = Bytes("{}"), PutBack = new PutBack() });
+        var children = new CollectionEdits { Name = StepItems.Children, Items = { new Item { Key = Bytes("c"), Value = Bytes("?") } } };
+        Commit(Person, new Outcome { State = Bytes("{}"), Collections = { children } });
+        Commit(Person, new Outcome { State = Bytes("{}"), PutBack = new PutBack { ReplacesCollections = true } });
         GiveDeadLetter(Neighbour);
         GiveDeadLetter(Person);
         GiveRequestOfStep(Neighbour);
@@ -83,6 +86,9 @@ public sealed partial class FeatureTests
         Commit(Person, new Outcome { Deleted = true, Erases = erases });
         _shard.Wait(1);
 
+        // The list of children takes a step more.
+        _shard.Wait(1);
+
         Assert.Equal(neighbours, AllRowsOf(_shard.Machine, Neighbour));
         Assert.All(Moving.ExceptBy(Transient, table => table.Id), table =>
         {
@@ -94,7 +100,7 @@ public sealed partial class FeatureTests
     }
 
     [Fact]
-    public void No_table_has_an_erased_entity_once_its_work_has_failed_for_good()
+    public void No_table_has_an_erased_entity_once_its_work_has_failed_for_good_and_is_dropped()
     {
         Commit(Person, new Outcome { Deleted = true, Erases = true });
         _shard.Wait(1);
@@ -103,6 +109,7 @@ public sealed partial class FeatureTests
             attempts.ForEach(attempt => _shard.End(attempt, AttemptResult.Dead("secret-reason!")));
         }
 
+        _shard.ChangeDead(DeadLetterAction.Drop);
         Assert.Empty(AllRowsOf(_shard.Machine).SelectMany(SecretsIn));
         Assert.Equal(0, _shard.Machine.Erasures.Pending);
         Assert.DoesNotContain(Tables, table => table.AfterErasure == Remains.Data);

@@ -66,7 +66,7 @@ public sealed class StepCostTests
     public void The_many_calls_and_dead_letters_of_an_erased_entity_are_reached_in_steps()
     {
         _shard.Policy = _shard.Policy with { MostInFlight = 500 };
-        SendMany(new Send(TestShard.Call("mail")) { WantsAnswer = false, IsUnordered = true });
+        SendMany(new Send(TestShard.Call("mail")) { WantsAnswer = false, IsUnordered = true, MayBeLost = true });
         while (_shard.Plan() is [_, ..] attempts)
         {
             attempts.ForEach(attempt => _shard.End(attempt, AttemptResult.Dead("No such address.")));

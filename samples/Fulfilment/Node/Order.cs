@@ -42,6 +42,11 @@ internal sealed class Order : Process<OrderState>
         this.Record(new Reserved(State.Cents));
     }
 
+    public void Handle(LateAnswer<Reserve, long> _)
+    {
+        // The time-out has cancelled the order, which releases every article.
+    }
+
     public void Handle(Approve _)
     {
         Require(State.Step == nameof(AwaitingApproval), "The order does not await an approval.");

@@ -207,7 +207,7 @@ internal sealed class GroupQueues(StateContents state)
     {
         try
         {
-            return _owing?.ChangeDead(change.Filter, change.Action, change.After, context.Time) ?? default;
+            return _owing?.ChangeDead(change.Filter, change.Action, change.After, context.Time, context.MachineVersion) ?? default;
         }
         catch (Exception fault)
         {

@@ -28,5 +28,6 @@ internal interface IOwingMachine
 
     /// <summary>Requeues or drops dead letters. It looks at a bounded number of them, unless the filter names ids.</summary>
     /// <param name="after">Null at first, then the <see cref="DeadLetterChange.ContinueAfter"/> of the call before.</param>
-    DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now);
+    DeadLetterChange ChangeDead(
+        DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now, int machineVersion);
 }

@@ -24,7 +24,10 @@ internal sealed class DeadLetterCommands
     private readonly Option<string?> _reason = new("--reason") { Description = "Only those whose reason contains this text." };
     private readonly DurationOption _olderThan = new("--older-than") { Description = "Only those given up at least this long ago.", BareUnit = null };
     private readonly Option<bool> _all = new("--all") { Description = "All dead effects." };
-    private readonly Option<bool> _force = new("--force") { Description = "Also requeue messages to entities that may have taken effect already." };
+    private readonly Option<bool> _force = new("--force")
+    {
+        Description = "Also requeue what may have taken effect already, what later work has overtaken, and missed periods.",
+    };
     private readonly OutboxScope _scope;
     private readonly bool _isDrop;
 
@@ -128,7 +131,8 @@ internal sealed class DeadLetterCommands
         if (inDoubt > 0)
         {
             Console.WriteLine(
-                $"{inDoubt} stay dead, because they could take effect twice or were undone. 'actorphysics outbox --dead' says why. "
+                $"{inDoubt} stay dead, because they could take effect twice or out of order, or were undone. "
+                + "'actorphysics outbox --dead' says why. "
                 + "Check their entities and your providers' records, then drop them or requeue them with --force. "
                 + "If an entity is still repeating work after a put-back, do neither, and requeue its letters again later.");
         }

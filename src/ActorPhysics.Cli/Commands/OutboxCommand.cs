@@ -37,7 +37,7 @@ internal static class OutboxCommand
                 pages.Sum(page => page.PendingCount),
                 pages.Sum(page => page.DeadCount),
                 [.. pages.SelectMany(page => page.Pending)],
-                [.. pages.SelectMany(page => page.Dead)])
+                [.. pages.SelectMany(page => page.Dead).OrderBy(dead => dead.Effect.Destination == OwedQueues.Periods)])
             {
                 Queues = QueueStatus.Sum(pages.SelectMany(page => page.Queues)),
                 Running = [.. pages.SelectMany(page => page.Running).OrderByDescending(call => call.AgeMs)],
@@ -150,7 +150,7 @@ internal static class OutboxCommand
         ["request"] = RequestOf(dead),
     };
 
-    /// <summary>Null unless the letter stands for a held call or message, or has outlasted an erasure.</summary>
+    /// <summary>Null unless the letter stands for a held call or message, or has outlasted its entity.</summary>
     private static string? RequestOf(DeadEffect dead) => dead.Effect.Payload.IsEmpty ? null : Encoding.UTF8.GetString(dead.Effect.Payload.Span);
 
     private static JsonObject ToJson(OwedEffect owed) => new()

@@ -55,6 +55,7 @@ internal abstract class Feature
         new CallEndsFeature(),
         new StepRequestsFeature(),
         new KeptRepeatsFeature(),
+        new ChildErasuresFeature(),
     ];
 
     public abstract Table[] Tables { get; }

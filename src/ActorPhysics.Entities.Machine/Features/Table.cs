@@ -11,7 +11,7 @@ internal enum Remains
     /// <summary>Rows may stay, with ids, numbers and times, but without the entity's data.</summary>
     RowsWithoutData,
 
-    /// <summary>Rows may stay with the entity's data until its pending messages and calls are delivered.</summary>
+    /// <summary>Rows may stay with the entity's data until its pending messages and calls are delivered or dropped.</summary>
     DataUntilDelivered,
 
     /// <summary>Rows may stay with the entity's data.</summary>

@@ -23,7 +23,8 @@ internal static class TypeReports
             AddFailures(report, query, ReadHeads(tables, queue.Name, LaneState.Parked));
         }
 
-        AddFailures(report, query, ReadDead(tables));
+        AddFailures(report, query, Describe(tables, OwedListing.ReadLetters(tables)));
+        AddFailures(report, query, Describe(tables, PeriodRecords.Read(tables, query.Prefix, query.Id)));
         byte[] prefix = SteeringFeature.KeyOf(query.Prefix.Span);
         StoreCursor paused = tables.Store.Scan(prefix, EntityKeys.After(prefix));
         while ((report.HasMorePaused = paused.MoveNext()) && report.Paused.Count < MaxRows)
@@ -73,15 +74,14 @@ internal static class TypeReports
         }
     }
 
-    private static IEnumerable<(FailureRow, int)> ReadDead(EntityTables tables)
+    private static IEnumerable<(FailureRow, int)> Describe(EntityTables tables, IEnumerable<(byte[], DeadRow)> letters)
     {
-        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
+        foreach ((byte[] key, DeadRow dead) in letters)
         {
-            DeadRow dead = DeadRow.Parser.ParseFrom(row.Value);
-            FailureRow failure = RowOf(row.Key, dead.Item);
-            failure.Work.LastFailure = dead.Reason;
+            FailureRow failure = RowOf(key, dead.Item);
+            failure.Work.LastFailure = OwedListing.Explain(tables, key, dead);
             failure.DeadLetter = EffectIds.Decode(dead.Item.Id).ToString();
-            yield return (failure, row.Value.Length);
+            yield return (failure, dead.CalculateSize());
         }
     }
 

@@ -49,6 +49,8 @@ internal enum EntityTable : byte
     StepRequests = 0x92,
     KeptRepeats = 0x93,
     RepeatExpiries = 0x94,
+    LetterOrder = 0xA0,
+    FormerChildren = 0xA1,
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

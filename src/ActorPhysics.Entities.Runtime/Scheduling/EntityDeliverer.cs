@@ -152,6 +152,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
     /// <summary>A step or a schedule that this build lacks is never given up, since a rollback may last for days.</summary>
     private static bool WaitsForBuild(EntityCall call, CallReply reply) => reply.Failure == (uint)EntityFailure.UnknownRequest
         && (call.Message is { Name: StepDue.MessageName } or { StepTag: not 0, Answer: not null } || StepSignal.IsName(call.Message.Name)
+            || call.Message.Name == StepItems.EraseMessage
             || Ascii.Equals(EntityRequests.TypeOf(call.Key.Span), ScheduleEntity.TypeName));
 
     private static AttemptResult SentAt(AttemptResult result, ulong time)
@@ -160,13 +161,19 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         return result;
     }
 
-    private static AttemptResult GiveUpTimer(Attempt attempt, AttemptResult last)
+    private AttemptResult GiveUpTimer(Attempt attempt, AttemptResult last)
     {
         AttemptResult dead = AttemptResult.Dead(last.Settlement.Reason);
         ulong after = Math.Max(attempt.BeganAt.UnixMilliseconds, attempt.Item.Call.NotBefore);
         if (attempt.Item.Call.Schedule is { } schedule && Calendar.TryFindNext(schedule, after, out ulong due))
         {
             dead.Settlement.NextDue = due;
+        }
+
+        // Without a next time, this node may be unable to read the calendar.
+        if (attempt.Item.Call.Schedule is null || dead.Settlement.NextDue != 0)
+        {
+            dead.Settlement.Missed = Periods.MissedBy(attempt.Item.Call, types.Find(attempt.Owner), after);
         }
 
         return dead;
@@ -197,6 +204,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                     FirstSentAt = attempt.FirstSentAt,
                 },
         };
+        call.Queued?.NeedsEntity = DeletedEntities.IsNeededBy(attempt.Owner, item);
         call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;
         return call;
     }

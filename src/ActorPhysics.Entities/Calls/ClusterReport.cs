@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -20,12 +21,16 @@ internal static class ClusterReport
         return Join(query, [.. shards.DistinctBy(each => each.Shard.Group).Select(each => TypeReport.Parser.ParseFrom(each.Reply.Result.Span))]);
     }
 
-    /// <summary>The processes and the failures that have waited longest come first.</summary>
+    /// <summary>The processes and the failures that have waited longest come first, and missed periods last.</summary>
     public static TypeReport Join(ReadReport query, TypeReport[] shards)
     {
         const int Most = TypeReports.MaxRows;
         ProcessRow[] processes = [.. shards.SelectMany(each => each.Processes).OrderBy(row => query.Step.Length > 0 ? row.Since : row.OverdueAt)];
-        FailureRow[] failures = [.. shards.SelectMany(each => each.Failures).OrderBy(row => row.Work.Since)];
+        FailureRow[] failures =
+        [
+            .. shards.SelectMany(each => each.Failures)
+                .OrderBy(row => row.Work.Queue == OwedQueues.Periods).ThenBy(row => row.Work.Since),
+        ];
         IEnumerable<StepCount> steps = shards.SelectMany(each => each.Steps).GroupBy(each => each.Step, StringComparer.Ordinal)
             .Select(same => new StepCount { Step = same.Key, Count = same.Sum(each => each.Count), HasMore = same.Any(each => each.HasMore) });
         return new TypeReport

@@ -121,6 +121,7 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
     {
         Context.Send(type.Class, id, message);
         Context.Outcome.Sends[^1].Cause = cause;
+        Context.Outcome.Sends[^1].NeedsEntity = true;
         State.Sent++;
     }
 

@@ -6,7 +6,6 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
-using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Processes;
 
@@ -86,10 +85,14 @@ internal sealed partial class FanOutPlan
         }
 
         _row.ChildType = type.Name;
-        _row.ChildId = id ?? _context.Id;
+        _row.ChildId = id ?? ChildIds.PrefixOf(_context);
         _row.HasGivenId = id is not null;
-        ByteString key = type.KeyOf(id ?? $"{_context.Id}:{ulong.MaxValue:x}");
-        int bytes = key.Length + _context.Type.KeyOf(_context.Id).Length + (_row.Context?.CalculateSize() ?? 0) + BytesBesideIdsAndContext;
+        if (id is null && CountBytesOfCancellation(type) * _row.AtOnce > MaxCancellationBytes)
+        {
+            _row.ChildId = ChildIds.ShortPrefixOf(_context);
+        }
+
+        int bytes = CountBytesOfCancellation(type);
         _context.Copies?.ChildClasses[type.Name] = child;
         return bytes * _row.AtOnce <= MaxCancellationBytes
             ? this
@@ -127,6 +130,10 @@ internal sealed partial class FanOutPlan
     }
 
     private static EntityException TooLarge(string reason) => new(EntityFailure.TooLarge, reason);
+
+    private int CountBytesOfCancellation(EntityType child) =>
+        child.KeyOf(_row.HasGivenId ? _row.ChildId : $"{_row.ChildId}:{ulong.MaxValue:x}").Length
+        + _context.Type.KeyOf(_context.Id).Length + (_row.Context?.CalculateSize() ?? 0) + BytesBesideIdsAndContext;
 
     /// <summary>This build has the step, so no retry on another node and no wait for a deployment would help.</summary>
     private EntityType RequireRegistered(Type child)

@@ -4,7 +4,6 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
-using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Processes;
 
@@ -12,7 +11,7 @@ namespace ActorPhysics.Entities.Processes;
 /// The fan-outs, the cancellable calls and the parent of a process, during one run of a handler. It runs no code of the application, so it also
 /// serves a deletion without a handler. See docs/design/children.md.
 /// </summary>
-internal sealed partial class StepWork(HandlerContext context)
+internal sealed class StepWork(HandlerContext context)
 {
     private static readonly TimeSpan ShortestWatch = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LongestWatch = TimeSpan.FromDays(1);
@@ -64,6 +63,28 @@ internal sealed partial class StepWork(HandlerContext context)
 
         deletion.Sends.Add(context.Outcome.Sends);
         deletion.ReleasesAnswers = context.Outcome.ReleasesAnswers;
+    }
+
+    /// <summary>Erases a child for its erased parent. No code of the application runs, so its state need not be readable.</summary>
+    public static async ValueTask<(Outcome, StoredState)> EraseAsChildAsync(
+        EntityType type, string id, StoredState stored, Message order, HandlerServices services)
+    {
+        ParentRow parent = StepItems.TryDecode(order.Json, ParentRow.Parser) ?? throw StepMap.Damaged();
+        var store = new StepStore(stored.Items ?? EntityItems.None);
+        await store.LoadAsync().ConfigureAwait(false);
+
+        // A child that is gone still has its events. Whatever has taken its id since then is somebody else's.
+        if (!stored.Bytes.IsEmpty && store.Process.Parent?.Key != parent.Key)
+        {
+            return (new Outcome { Reply = new CallReply() }, stored);
+        }
+
+        // The calls of a cancelled child are those by which it undoes its work.
+        bool cancelsCalls = parent.IsCancelled && store.Process.Parent is not { IsCancelled: true };
+        var erasure = new Outcome { Deleted = true, Erases = true, CancelsCalls = cancelsCalls, Reply = new CallReply() };
+        await AddToDeletionAsync(erasure, type, id, stored.Items, services).ConfigureAwait(false);
+        services.Entities?.Crashes.Pardon(type.KeyOf(id));
+        return (erasure, new StoredState(ByteString.Empty));
     }
 
     public async ValueTask LoadAsync()
@@ -244,7 +265,7 @@ internal sealed partial class StepWork(HandlerContext context)
         foreach (FanOutRow row in Process.FanOuts)
         {
             row.Cause = EffectIds.Adopt(row.Cause, Process.Owner, _sends.Self.Span);
-            row.ChildId = row.HasGivenId ? row.ChildId : context.Id;
+            row.ChildId = row.HasGivenId ? row.ChildId : ChildIds.PrefixOf(context);
         }
     }
 
@@ -278,16 +299,5 @@ internal sealed partial class StepWork(HandlerContext context)
             IEnumerable<ByteString> taken = deleted.Main.Removals.Where(HeldAnswers.IsOne).Select(static item => item.Key);
             context.Outcome.ReleasesAnswers = new AnswerRelease { Taken = { taken } };
         }
-
-        if (context is { Outcome.Erases: true, Logger: { } logger } && deleted.Children.Exists)
-        {
-            ChildrenStay(logger, context.Type.Name, context.Id);
-        }
     }
-
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "Erasing {Type}/{Id} does not erase the child processes that it has started. Unless a step has named them, their ids begin with "
-            + "its id and a colon")]
-    private static partial void ChildrenStay(ILogger logger, string type, string id);
 }

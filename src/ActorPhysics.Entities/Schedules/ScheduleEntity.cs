@@ -22,6 +22,9 @@ internal sealed record ChangedScheduleDue;
 /// <summary>It is refused, so that it stays among the dead letters until an operator has seen it.</summary>
 internal sealed record ScheduleNotice(string Text);
 
+/// <summary>Only the requeue of a dead letter delivers it. It sends the message of a time that the schedule has skipped.</summary>
+internal sealed record MissedRun(DateTimeOffset Time);
+
 internal sealed class ScheduleState
 {
     public string Cron { get; set; } = "";
@@ -67,11 +70,11 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
         Adopt(times, since: times.Equals(requested) && request.Since < Now ? request.Since : Now);
     }
 
+    public void Handle(MissedRun run) => SendMessageOf(RequireDeclared(), run.Time);
+
     public void Handle(ScheduleDue _)
     {
-        DeclaredSchedule declared = Declared ?? throw new EntityException(
-            EntityFailure.UnknownRequest,
-            $"This build has no such schedule. If it is gone for good, run 'actorphysics entities delete {TypeName} {Id}'.");
+        DeclaredSchedule declared = RequireDeclared();
         Adopt(declared.Times, since: Now);
 
         // A clock that was far ahead must not silence the schedule until the true time gets there.
@@ -81,16 +84,56 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
             return;
         }
 
+        DateTimeOffset doneBefore = State.DoneThrough;
         State.DoneThrough = declared.CatchesUp && FirstOwed is { } first ? first : Calendar.FindLast(Times, Now);
+        object message = SendMessageOf(declared, State.DoneThrough);
+        if (!message.GetType().IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false))
+        {
+            Context.Outcome.Missed = FindSkipped(doneBefore);
+        }
+
+        ContinueIfOwing();
+    }
+
+    private DeclaredSchedule RequireDeclared() => Declared ?? throw new EntityException(
+        EntityFailure.UnknownRequest,
+        $"This build has no such schedule. If it is gone for good, run 'actorphysics entities delete {TypeName} {Id}'.");
+
+    /// <summary>The times between the last run and the present one; null if there are none.</summary>
+    private MissedPeriods? FindSkipped(DateTimeOffset doneBefore)
+    {
+        ulong present = (ulong)State.DoneThrough.ToUnixTimeMilliseconds();
+        ulong[] times =
+        [
+            .. Calendar.TimesAfter(Times, (ulong)Math.Max(0, doneBefore.ToUnixTimeMilliseconds()))
+                .TakeWhile(time => time < present).Take(PeriodRecords.MaxLetters),
+        ];
+        if (times is [])
+        {
+            return null;
+        }
+
+        MissedPeriods skipped = Calendar.Count(Times, after: times[^1], through: present - 1);
+        skipped.Timer = NextTimer;
+        skipped.MakeUps.Add(times.Select(time => new MakeUp
+        {
+            Due = time,
+            Message = Context.Encode(Context.Type, new MissedRun(DateTimeOffset.FromUnixTimeMilliseconds((long)time))),
+        }));
+        return skipped;
+    }
+
+    private object SendMessageOf(DeclaredSchedule declared, DateTimeOffset time)
+    {
         TimeZoneInfo zone = TimeZoneInfo.FindSystemTimeZoneById(State.TimeZone);
-        (string id, object message) = declared.Create(TimeZoneInfo.ConvertTime(State.DoneThrough, zone));
+        (string id, object message) = declared.Create(TimeZoneInfo.ConvertTime(time, zone));
         RequireHandler(declared.Receiver, message);
         Context.Send(declared.Receiver, id, message);
 
         // Whichever timer sends it, and however late, the message has the id of its scheduled time.
-        Context.Outcome.Sends[^1].Firing = new CalendarFiring { Timer = NextTimer, Due = (ulong)State.DoneThrough.ToUnixTimeMilliseconds() };
+        Context.Outcome.Sends[^1].Firing = new CalendarFiring { Timer = NextTimer, Due = (ulong)time.ToUnixTimeMilliseconds() };
         MarkIfInDoubt(Context.Outcome.Sends[^1]);
-        ContinueIfOwing();
+        return message;
     }
 
     /// <summary>Release 0.5.0 gave a time another id if it caught up on it, or had changed the times.</summary>
@@ -149,7 +192,7 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
         State.Cron = times.Cron;
         State.TimeZone = times.TimeZone;
         State.DoneThrough = since;
-        SetCronTimer(NextTimer, State.Cron, State.TimeZone, Due);
+        Context.SetCronTimer(NextTimer, times, Calendar.FindNext(times, Context.NowMs), Due);
         Context.Outcome.Timers[^1].KeepsCause = true;
         ContinueIfOwing();
     }

@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 using Cronos;
 
@@ -8,11 +9,18 @@ internal static class Calendar
 {
     private const int FieldsWithSeconds = 6;
 
+    // These stand before the weekday. A stored expression has only the second, so that one without a mark means "both".
+    private const char BothDays = '&';
+    private const char EitherDay = '|';
+
     /// <param name="due">Its first occurrence after <paramref name="now"/>.</param>
-    /// <exception cref="ArgumentException">The expression is malformed or never occurs, or the time zone is unknown.</exception>
+    /// <exception cref="ArgumentException">
+    /// The expression is malformed, is ambiguous or never occurs, or the time zone is unknown.
+    /// </exception>
     public static Schedule Parse(string cron, string timeZone, ulong now, out ulong due)
     {
-        var schedule = new Schedule { Cron = Names.Require(cron, "cron expression"), TimeZone = Names.Require(timeZone, "time zone") };
+        string stored = ToStored(Names.Require(cron, "cron expression"));
+        var schedule = new Schedule { Cron = stored, TimeZone = Names.Require(timeZone, "time zone") };
         try
         {
             // .NET ignores the case of an id that it has cached, which the next process has not.
@@ -35,18 +43,46 @@ internal static class Calendar
                 fault);
         }
 
+        RequireOneMeaning(cron);
         return due != 0 ? schedule : throw new ArgumentException($"The time '{cron}' never comes.", nameof(cron));
     }
 
     /// <summary>The first occurrence after a time, in Unix milliseconds; 0 if there is none.</summary>
     /// <exception cref="FormatException">The cron expression is malformed.</exception>
     /// <exception cref="TimeZoneNotFoundException">This node does not know the time zone.</exception>
-    public static ulong FindNext(Schedule schedule, ulong after)
+    public static ulong FindNext(Schedule schedule, ulong after) => TimesAfter(schedule, after).FirstOrDefault();
+
+    /// <summary>Counts the occurrences after one time and up to another, as far as a record of them does.</summary>
+    /// <inheritdoc cref="FindNext(Schedule, ulong)" path="/exception"/>
+    public static MissedPeriods Count(Schedule schedule, ulong after, ulong through)
     {
-        bool hasSeconds = FieldsOf(schedule).Length == FieldsWithSeconds;
-        var cron = CronExpression.Parse(schedule.Cron, hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
+        var missed = new MissedPeriods();
+        foreach (ulong time in TimesAfter(schedule, after).TakeWhile(time => time <= through).Take(PeriodRecords.MaxCounted))
+        {
+            missed.First = missed.Count++ == 0 ? time : missed.First;
+            missed.Last = time;
+        }
+
+        if (missed.Count == PeriodRecords.MaxCounted)
+        {
+            missed.Last = (ulong)FindLast(schedule, DateTimeOffset.FromUnixTimeMilliseconds((long)through)).ToUnixTimeMilliseconds();
+        }
+
+        return missed;
+    }
+
+    /// <summary>The occurrences after a time, in Unix milliseconds.</summary>
+    /// <inheritdoc cref="FindNext(Schedule, ulong)" path="/exception"/>
+    public static IEnumerable<ulong> TimesAfter(Schedule schedule, ulong after)
+    {
+        CronExpression[] alternatives = AlternativesOf(schedule.Cron);
         TimeZoneInfo zone = TimeZoneInfo.FindSystemTimeZoneById(schedule.TimeZone);
-        return (ulong)(cron.GetNextOccurrence(DateTimeOffset.FromUnixTimeMilliseconds((long)after), zone)?.ToUnixTimeMilliseconds() ?? 0);
+        DateTimeOffset time = DateTimeOffset.FromUnixTimeMilliseconds((long)after);
+        while (alternatives.Min(cron => cron.GetNextOccurrence(time, zone)) is { } next)
+        {
+            time = next;
+            yield return (ulong)next.ToUnixTimeMilliseconds();
+        }
     }
 
     /// <summary>Null if there is none.</summary>
@@ -90,8 +126,38 @@ internal static class Calendar
         ? TryFindNext(schedule, timer.Due, out ulong next) && next != 0 && next <= time
         : timer.PeriodMs != 0 && timer.PeriodMs <= time - timer.Due);
 
-    /// <summary>Whether it names days of the month and weekdays. As in crontab, a field that begins with a star names none.</summary>
-    public static bool RestrictsBothDays(Schedule schedule) => FieldsOf(schedule) is [.., [not ('*' or '?'), ..], _, [not ('*' or '?'), ..]];
+    private static string ToStored(string cron) =>
+        FieldsOf(cron) is [.., [BothDays, not EitherDay, ..]] ? cron.Remove(cron.IndexOf(BothDays, StringComparison.Ordinal), 1) : cron;
 
-    private static string[] FieldsOf(Schedule schedule) => schedule.Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
+    /// <summary>Crontab reads two kinds of day as "either", and Cronos as "both". In both, a field with a star names no day.</summary>
+    private static void RequireOneMeaning(string cron)
+    {
+        if (FieldsOf(cron) is [.., [not ('*' or '?'), ..], _, [not ('*' or '?' or BothDays or EitherDay), ..] weekday] fields)
+        {
+            string start = string.Join(' ', fields[..^1]);
+            throw new ArgumentException(
+                $"'{cron}' names both a day of the month and a weekday. Write '{start} {BothDays}{weekday}' if both must "
+                + $"match, or '{start} {EitherDay}{weekday}' if either is enough, as in crontab.",
+                nameof(cron));
+        }
+    }
+
+    /// <summary>The expressions of which one must match.</summary>
+    private static CronExpression[] AlternativesOf(string cron)
+    {
+        string[] fields = FieldsOf(cron);
+        CronFormat format = fields.Length == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
+        if (fields is not [.. var time, var day, var month, [EitherDay, .. var weekday]])
+        {
+            return [CronExpression.Parse(cron, format)];
+        }
+
+        // A field that names no day adds none.
+        return day is "*" or "?" || weekday is "*" or "?" ? [With(day, weekday)] : [With(day, "*"), With("*", weekday)];
+
+        CronExpression With(string days, string weekdays) =>
+            CronExpression.Parse(string.Join(' ', [.. time, days, month, weekdays]), format);
+    }
+
+    private static string[] FieldsOf(string cron) => cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
 }

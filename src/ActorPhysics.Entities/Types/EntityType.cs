@@ -148,7 +148,7 @@ internal sealed class EntityType
 
     public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name) ?? (IsProcess ? StepSignal.FindHandler(name) : null);
 
-    /// <summary>Whether it is a late answer for which the class has no handler and needs none.</summary>
+    /// <summary>Whether it is a late answer that no handler takes, in this attempt or any later one.</summary>
     public bool Ignores(Message message) =>
         (Questions.IsLateAnswer(message) || (StepTags.IsLate(message.StepTag) && StepTags.NeedsNoHandler(message)))
         && FindHandler(message.Name) is null;
@@ -269,6 +269,11 @@ internal sealed class EntityType
             var expiry = new Outcome { Deleted = true, Reply = new CallReply() };
             await StepWork.AddToDeletionAsync(expiry, this, id, stored.Items, services).ConfigureAwait(false);
             return (expiry, new StoredState(ByteString.Empty));
+        }
+
+        if (message.Name == StepItems.EraseMessage && services.Cause == HandlerCause.Message)
+        {
+            return await StepWork.EraseAsChildAsync(this, id, stored, message, services).ConfigureAwait(false);
         }
 
         using RequestValues.Scope values = message.Context.Enter();

@@ -22,8 +22,6 @@ internal sealed class EntityTypes
 
     public SortedDictionary<string, DeclaredSchedule> Schedules { get; } = new(StringComparer.Ordinal);
 
-    public CronWarnings CronWarnings { get; } = new();
-
     /// <summary>The types whose data no code needs any more.</summary>
     public HashSet<string> Removed { get; } = new(StringComparer.Ordinal);
 

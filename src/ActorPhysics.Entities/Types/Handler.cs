@@ -91,9 +91,13 @@ internal sealed class Handler
     public Type Message { get; }
 
     /// <summary>Whether its message, or the request that it answers, says that its work does no harm under a second key.</summary>
-    public bool MayRunTwice =>
-        (Message.Assembly == typeof(Answer<,>).Assembly && Message.GenericTypeArguments is [var request, ..] ? request : Message)
-        .IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false);
+    public bool MayRunTwice => Request.IsDefined(typeof(MaySkipPeriodsAttribute), inherit: false);
+
+    /// <summary>Whether its message, or the request that it answers, must not be dropped even if it has succeeded.</summary>
+    public bool OutlastsErasure => Request.IsDefined(typeof(OutlastsErasureAttribute), inherit: false);
+
+    private Type Request =>
+        Message.Assembly == typeof(Answer<,>).Assembly && Message.GenericTypeArguments is [var request, ..] ? request : Message;
 
     /// <summary>Null if it returns nothing.</summary>
     public ValueCodec? Reply { get; }

@@ -20,7 +20,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public const string Expiry = "";
 
     private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMilliseconds(10);
-    private static readonly ConcurrentDictionary<Type, bool> Outlasting = [];
+    private static readonly ConcurrentDictionary<Type, bool> Losable = [];
 
     // The state when the handler called Delete; null if it has not.
     private ByteString? _deleted;
@@ -92,19 +92,17 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Due = RoundedUp(instant - DateTimeOffset.UnixEpoch),
     });
 
-    public void SetCronTimer(string name, string cron, string timeZone, object message)
+    public void SetCronTimer(string name, string cron, string timeZone, object message) =>
+        SetCronTimer(name, Calendar.Parse(cron, timeZone, NowMs, out ulong due), due, message);
+
+    public void SetCronTimer(string name, Schedule schedule, ulong due, object message) => Outcome.Timers.Add(new TimerRow
     {
-        Schedule schedule = Calendar.Parse(cron, timeZone, NowMs, out ulong due);
-        Outcome.Timers.Add(new TimerRow
-        {
-            Name = name,
-            Message = Encode(type, message),
-            Due = due,
-            SetAt = NowMs,
-            Schedule = schedule,
-        });
-        type.Types.CronWarnings.Check(schedule, type, Logger);
-    }
+        Name = name,
+        Message = Encode(type, message),
+        Due = due,
+        SetAt = NowMs,
+        Schedule = schedule,
+    });
 
     public void Delete()
     {
@@ -244,7 +242,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             IsUnordered = options?.IsUnordered ?? false,
             LimitKey = options?.LimitKey is { } key ? Names.Require(key, "call's limit key") : TenantUnderLimit(destination),
             Subject = SubjectOf(request),
-            OutlastsErasure = OutlastsErasure(request),
+            OutlastsErasure = !MayBeLost(request),
+            MayBeLost = MayBeLost(request),
         };
         call.IsLimitedByTenant = options?.LimitKey is null && call.LimitKey.Length > 0;
         object? copy = Copies is null ? null : ServiceRequests.Read(request.GetType(), message.Json.Memory);
@@ -292,7 +291,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Entity = target.KeyOf(to),
             Message = Encode(target, message),
             Subject = SubjectOf(message),
-            OutlastsErasure = OutlastsErasure(message),
+            OutlastsErasure = !MayBeLost(message),
+            MayBeLost = MayBeLost(message),
         };
         return new PreparedSend(send, entity, to, Copies is null ? null : target.HandlerOf(message).Decode(send.Message));
     }
@@ -326,8 +326,10 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public static string SubjectOf(object message) => message is IHasSubject about ? Names.Require(about.Subject, "subject") : "";
 
-    private static bool OutlastsErasure(object message) =>
-        Outlasting.GetOrAdd(message.GetType(), static each => each.IsDefined(typeof(OutlastsErasureAttribute), inherit: false));
+    private static bool MayBeLost(object message) => Losable.GetOrAdd(
+        message.GetType(),
+        static each => each.IsDefined(typeof(MayBeLostOnErasureAttribute), inherit: false)
+            && !each.IsDefined(typeof(OutlastsErasureAttribute), inherit: false));
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
 }

@@ -47,6 +47,9 @@ public sealed record DestinationPolicySettings
     /// <inheritdoc cref="DestinationPolicy.LogsAttempts"/>
     public bool? LogsAttempts { get; init; }
 
+    /// <inheritdoc cref="DestinationPolicy.AfterRewind"/>
+    public AfterRewind? AfterRewind { get; init; }
+
     internal DestinationPolicy ToPolicy() => new()
     {
         MaxInFlight = MaxInFlight,
@@ -59,5 +62,6 @@ public sealed record DestinationPolicySettings
         MaxBacklog = MaxBacklog,
         ProxyRetries = ProxyRetries,
         LogsAttempts = LogsAttempts,
+        AfterRewind = AfterRewind,
     };
 }

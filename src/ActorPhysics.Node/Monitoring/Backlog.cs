@@ -63,7 +63,7 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         string?[] notices =
         [
             Import(), Pauses(named), Releases(destinations), UnknownDestinations(destinations), Fullness(full),
-            .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters(),
+            .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters(), Periods(),
         ];
         return [.. notices.OfType<string>()];
     }
@@ -117,7 +117,7 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
     {
         string[] unknown =
         [
-            .. All.Where(queue => queue.Pending + queue.Dead > 0 && !OwedQueues.IsOfEntities(queue.Name) && queue.Name != OwedQueues.Erasures)
+            .. All.Where(queue => queue.Pending + queue.Dead > 0 && OwedQueues.IsDestination(queue.Name))
                 .Select(queue => queue.Name).Except(known, StringComparer.Ordinal),
         ];
         return unknown is [] ? null
@@ -143,8 +143,18 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         : $"A restore could not finish what erasures had caused, as in {Quoted(Unsettled.Distinct(StringComparer.Ordinal))}. "
             + $"Settle the entities that the dead letters in '{OwedQueues.Erasures}' name, and then drop those.";
 
-    private string? DeadLetters() => Dead == 0 ? null
-        : $"It has {Dead} dead letter(s), in {Few([.. All.Where(queue => queue.Dead > 0).Select(queue => queue.Name)])}. "
-            + "'actorphysics outbox --dead' lists them: requeue or drop them."
-            + (HasNoRoomForDead ? " There is no room for more, so what should be given up is attempted again and again." : "");
+    private string? DeadLetters()
+    {
+        QueueStatus[] queues = [.. All.Where(queue => queue.Dead > 0 && queue.Name != OwedQueues.Periods)];
+        return queues is [] ? null
+            : $"It has {queues.Sum(queue => queue.Dead)} dead letter(s), in {Few([.. queues.Select(queue => queue.Name)])}. "
+                + "'actorphysics outbox --dead' lists them: requeue or drop them."
+                + (HasNoRoomForDead ? " There is no room for more, so what should be given up is attempted again and again." : "");
+    }
+
+    private string? Periods() => All.FirstOrDefault(queue => queue.Name == OwedQueues.Periods) is { Dead: > 0 } records
+        ? $"It has {records.Dead} record(s) of periods in which a timer or schedule has not run. 'actorphysics outbox --dead' "
+            + $"lists them, and \"actorphysics outbox drop --destination '{OwedQueues.Periods}'\" drops them. "
+            + "Put [MaySkipPeriods] on the message of a timer that needs no such record."
+        : null;
 }

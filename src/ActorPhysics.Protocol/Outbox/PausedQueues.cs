@@ -60,8 +60,7 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
         return pauses with { Released = Released?.Intersect(other.Released ?? Released) ?? other.Released };
     }
 
-    private static bool IsDestination(string queue) =>
-        !OwedQueues.IsOfEntities(queue) && queue != OwedQueues.Erasures && !ImportMarks.IsOne(queue);
+    private static bool IsDestination(string queue) => OwedQueues.IsDestination(queue) && !ImportMarks.IsOne(queue);
 
     private PausedQueues WithPause(string queue, bool isPaused) =>
         this with { Exceptions = isPaused == ByDefault ? Exceptions.Remove(queue) : Exceptions.Add(queue) };

@@ -194,6 +194,11 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
+        if (OwedMarks.AreIn(command))
+        {
+            return SafeDefaultsVersion;
+        }
+
         if (RepeatedWork.IsOfImport(command))
         {
             return KeptRepeatsVersion;
@@ -373,6 +378,7 @@ internal static class EntityRequests
         && (!outcome.Erases || (outcome.ChangeCase != Outcome.ChangeOneofCase.None && outcome.ChangedTogether.All(static key => IsKey(key.Span))))
         && (outcome.Resends is null || (outcome.ImportedAsOf != 0 && IsValid(outcome.Resends)))
         && (outcome.PutBack is null || ((outcome.HasState || outcome.HasPatch) && IsValid(outcome.PutBack)))
+        && (outcome.Missed is null || OwedMarks.IsValid(outcome.Missed))
         && (outcome.Events.Count == 0 || outcome.Events.All(static each => each.Name.Length > 0))
         && (outcome.Collections.Count == 0 || outcome.Collections.All(IsValid))
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))

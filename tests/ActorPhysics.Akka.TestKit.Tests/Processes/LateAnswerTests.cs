@@ -1,5 +1,4 @@
 using ActorPhysics.Entities;
-using ActorPhysics.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
@@ -9,8 +8,6 @@ public sealed class LateAnswerTests
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    private readonly Warnings _warnings = new();
-
     [Theory]
     [InlineData("slow", false, "slow: good")]
     [InlineData("slow", true, "slow: good")]
@@ -19,11 +16,8 @@ public sealed class LateAnswerTests
         Assert.Equal(["timed out", late], await HeardAsync<PatientAsker>(new Inquire(agency, asksAll)));
 
     [Fact]
-    public async Task Without_a_handler_there_is_one_answer_and_a_warning()
-    {
-        Assert.Equal(["timed out"], await HeardAsync<Asker>(new Inquire("slow", AsksAll: false), warning: "LateAnswer<Rate>"));
-        Assert.Single(_warnings.With("LateAnswer<Rate>"));
-    }
+    public async Task Without_a_handler_there_is_one_answer_and_a_dead_letter() =>
+        Assert.Equal(["timed out"], await HeardAsync<Asker>(new Inquire("slow", AsksAll: false), letter: "LateAnswer<Rate>"));
 
     [Fact]
     public async Task The_tester_takes_a_late_answer()
@@ -35,20 +29,21 @@ public sealed class LateAnswerTests
         Assert.Equal(["slow: good"], asker.State!.Lines);
     }
 
-    /// <param name="warning">Is awaited before the host stops, since an actor writes the log.</param>
-    private async Task<List<string>> HeardAsync<TAsker>(Inquire inquiry, string? warning = null)
+    /// <param name="letter">The message of the one dead letter; null if there must be none.</param>
+    private async Task<List<string>> HeardAsync<TAsker>(Inquire inquiry, string? letter = null)
         where TAsker : Asker
     {
         var outages = new Outages { Names = [inquiry.Agency] };
         await using DiaryApp app = await DiaryApp.StartWithAsync(
-            services => _warnings.AddTo(services.UseActorPhysicsInMemory(new FakeTimeProvider()).AddSingleton(outages)),
+            services => services.UseActorPhysicsInMemory(new FakeTimeProvider()).AddSingleton(outages),
             more: physics => physics.AddEntity<TAsker>("asker").AddEntity<Agency>("agency"));
         await app.Entities.Get<TAsker>("a").AskAsync(inquiry);
         await app.WaitAsync(allowFailures: true);
         await app.AdvanceAsync(2 * Minute, allowFailures: true);
         outages.Names = [];
-        await app.AdvanceAsync(Minute);
-        await Eventually.HoldsAsync(() => Task.FromResult(warning is null || _warnings.With(warning).Length > 0));
+        await app.AdvanceAsync(Minute, allowFailures: letter is not null);
+        IEnumerable<string> letters = (await app.Entities.ReadFailuresAsync("asker")).Items.Select(each => each.Request);
+        Assert.Equal(letter is null ? [] : [letter], letters);
         return (await app.Entities.States<Heard>("asker").GetAsync("a"))!.Lines;
     }
 

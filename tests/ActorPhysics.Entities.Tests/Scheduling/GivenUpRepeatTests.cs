@@ -87,8 +87,11 @@ public sealed class GivenUpRepeatTests
 
         putBack();
 
-        Assert.Equal("It throws.", Assert.Single(_shard.Machine.ReadDead()).Reason);
-        Assert.Equal(1, _shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        // Only a letter that has been there all along knows its place in its order.
+        string reason = Assert.Single(_shard.Machine.ReadDead()).Reason;
+        Assert.Matches(isRequeued ? "^It throws. It is from before an upgrade or an import" : "^It throws.$", reason);
+        Assert.Equal(isRequeued ? 0 : 1, _shard.ChangeDead(DeadLetterAction.Requeue).Changed);
+        Assert.Equal(isRequeued ? 1 : 0, _shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
         Assert.Equal(credits, CountHandled());
     }
 

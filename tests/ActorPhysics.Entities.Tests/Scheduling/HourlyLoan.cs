@@ -108,6 +108,7 @@ public sealed class HourlyLoan : Entity<HourlyLoan.Books>
 
     public sealed record Bill(int Number, bool HasSubject);
 
+    [MayBeLostOnErasure]
     public sealed record Fee(int Number) : IRequest<string>;
 
     public sealed record Interest(int Number) : IRequest<string>, IHasSubject

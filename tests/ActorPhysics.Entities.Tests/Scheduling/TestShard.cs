@@ -209,5 +209,8 @@ internal sealed class TestShard : INodeCapacity
     public QueueStatus Queue(string name) =>
         Machine.ReadQueues(new LogTime(Now)).FirstOrDefault(queue => queue.Name == name) ?? new QueueStatus(name, 0, 0, Oldest: null);
 
-    public DeadLetterChange ChangeDead(DeadLetterAction action) => Machine.ChangeDead(new DeadLetterFilter(), action, after: null, new LogTime(Now));
+    public DeadLetterChange ChangeDead(DeadLetterAction action) => ChangeDead(new DeadLetterFilter(), action, after: null);
+
+    public DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after) =>
+        Machine.ChangeDead(filter, action, after, new LogTime(Now), State.MachineVersion);
 }

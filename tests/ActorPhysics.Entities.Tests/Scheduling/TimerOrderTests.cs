@@ -101,7 +101,7 @@ public sealed class TimerOrderTests
             Assert.Empty(_shard.Plan());
         }
 
-        Assert.Equal("failure 3", Assert.Single(_shard.Machine.ReadDead()).Reason);
+        Assert.StartsWith("failure 3.", Assert.Single(_shard.Machine.ReadDead()).Reason, StringComparison.Ordinal);
         _shard.ChangeDead(DeadLetterAction.Requeue);
         Attempt requeued = Assert.Single(_shard.Plan());
         Assert.Equal(Verdict.Done, _shard.Commit("meter/a", new Outcome { Origin = _shard.OriginOf(requeued) }));
@@ -155,8 +155,8 @@ public sealed class TimerOrderTests
         }
 
         var filter = new DeadLetterFilter { Reason = "odd", KeyPrefix = "a/", Queue = OwedQueues.Messages };
-        DeadLetterChange first = _shard.Machine.ChangeDead(filter, DeadLetterAction.Drop, after: null, new LogTime(Start));
-        DeadLetterChange second = _shard.Machine.ChangeDead(filter, DeadLetterAction.Drop, first.ContinueAfter, new LogTime(Start));
+        DeadLetterChange first = _shard.ChangeDead(filter, DeadLetterAction.Drop, after: null);
+        DeadLetterChange second = _shard.ChangeDead(filter, DeadLetterAction.Drop, first.ContinueAfter);
 
         Assert.Equal((500, 250, null), (first.Changed, second.Changed, second.ContinueAfter));
         Assert.Equal(750, _shard.Queue(OwedQueues.Messages).Dead);

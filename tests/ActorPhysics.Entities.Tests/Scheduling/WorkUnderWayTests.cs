@@ -229,13 +229,15 @@ public sealed class WorkUnderWayTests
         Assert.Equal(1, Requeue(givenUp).Changed);
         Assert.True(Requeue("Charge") is { Changed: 0, InDoubt: 1 });
         _wallet.Run();
-        Assert.Equal(1, Requeue("Charge").Changed);
+        Assert.DoesNotContain("requeue it afterwards", ReasonOfLetter, StringComparison.Ordinal);
+        Assert.Contains("has overtaken it", ReasonOfLetter, StringComparison.Ordinal);
+        Assert.Equal(1, Shard.ChangeDead(DeadLetterAction.ForceRequeue).Changed);
         _wallet.Run();
 
         Assert.Equal(["due", "Pay", "Charge"], _wallet.Handled);
 
         DeadLetterChange Requeue(string name) =>
-            Shard.Machine.ChangeDead(new DeadLetterFilter { Reason = name }, DeadLetterAction.Requeue, after: null, new LogTime(Shard.Now));
+            Shard.ChangeDead(new DeadLetterFilter { Reason = name }, DeadLetterAction.Requeue, after: null);
     }
 
     [Fact]
@@ -490,10 +492,11 @@ public sealed class WorkUnderWayTests
     [Theory]
     [InlineData(Cards)]
     [InlineData(Messages)]
-    public void An_erasure_leaves_no_data_in_a_letter(string held)
+    public void An_erasure_leaves_no_data_in_a_letter_that_may_be_lost(string held)
     {
         Send charge = Call(Cards);
         charge.Message.Json = ByteString.CopyFromUtf8("\"Anna\"");
+        charge.MayBeLost = true;
         PutBack line = ExportTimer(charge);
         _wallet.Run(held);
         _wallet.PutBack(line);

@@ -18,7 +18,7 @@ public sealed class EntityRunTests
             "TimerFired", "MessageHandled", "AnswerHandled", "TransactionCommitted", "WatchResumed", "Lookup", "ListAtOneMoment",
             "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
             "AttemptBooked", "KeyAtLimit", "BatchAtLimit", "ChildrenJoined", "CallsJoined",
-            "EarlyAnswer", "RunAcrossShards", "RunWithinShard", "DeliveryWithinShard",
+            "EarlyAnswer", "RunAcrossShards", "RunWithinShard", "DeliveryWithinShard", "LateWorkRequeued", "PeriodMissed",
             "FollowerCallServed", "FollowerCallForwarded", "FollowerQueryServed", "FollowerQueryForwarded",
         };
 

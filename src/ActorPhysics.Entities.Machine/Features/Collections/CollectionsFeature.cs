@@ -9,7 +9,8 @@ internal sealed class CollectionsFeature : Feature
 {
     public override Table[] Tables =>
     [
-        Table.WithState(EntityTable.Items),
+        // The list of a process's children outlasts its deletion.
+        Table.WithState(EntityTable.Items) with { AfterDeletion = Remains.RowsWithoutData },
         Table.BesideState(EntityTable.DroppedCollections, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
     ];
 

@@ -12,7 +12,7 @@ internal static class DeadLetterErasures
     private const int RowsPerStep = 256;
     private const int BytesPerStep = 1024 * 1024;
 
-    public static void OnErased(EntityTables tables)
+    public static void OnErased(EntityTables tables, int machineVersion)
     {
         if (tables.Catalog.DeadLetterPass is not null)
         {
@@ -21,7 +21,7 @@ internal static class DeadLetterErasures
         else if (tables.Queues.Rows.Any(queue => queue.Dead > 0))
         {
             BeginPass(tables);
-            Step(tables);
+            Step(tables, machineVersion);
         }
     }
 
@@ -29,7 +29,7 @@ internal static class DeadLetterErasures
     public static void BeginPass(EntityTables tables, ulong served = 0) => tables.ChangeCatalog().DeadLetterPass =
         new FeedPass { From = ByteString.CopyFrom((byte)EntityTable.DeadLetters), Through = tables.Clock, Served = served };
 
-    public static void Step(EntityTables tables)
+    public static void Step(EntityTables tables, int machineVersion)
     {
         if (tables.Catalog.DeadLetterPass is not { } pass)
         {
@@ -52,12 +52,17 @@ internal static class DeadLetterErasures
 
         foreach ((byte[] key, DeadRow dead) in page.Where(each => each.Dead.Item.AfterErasure == 0 && IsOfErased(tables, each.Key, each.Dead)))
         {
-            if (dead.Item.Queue == OwedQueues.Timers)
+            if (dead.Item.Queue is OwedQueues.Timers or OwedQueues.Periods)
             {
                 DeadLetters.Remove(tables, key);
             }
             else
             {
+                if (!dead.IsAnswered)
+                {
+                    KeptLetters.KeepByDefault(dead.Item, machineVersion);
+                }
+
                 DeadRow erased = Erase(dead);
                 tables.Put(key, erased);
                 if (KeptLetters.IsOne(erased.Item))

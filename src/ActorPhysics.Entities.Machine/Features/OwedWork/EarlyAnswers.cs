@@ -59,7 +59,9 @@ internal static class EarlyAnswers
         }
 
         head = Find(write.Tables, write.Key, first.Settles, first.Origin.Receipt, write.Context.Time.UnixMilliseconds);
-        return head is not null;
+
+        // The handler of a logged answer learns that it must not create its deleted entity again.
+        return head is not null && (write.Row.Version != 0 || !head.Lane.Head.NeedsEntity);
     }
 
     private static Head? FindRequest(EntityTables tables, ByteString entity, LaneItem request)
@@ -102,7 +104,16 @@ internal static class EarlyAnswers
         public void Remove(in EntityWrite write)
         {
             StepsFeature.Forget(write.Tables, write.Entity, Lane.Head);
+            OwedItem item = Lane.Head;
             write.Tables.Lanes.RemoveHead(write.Context, Key.Span, Lane);
+            LetterOrder.NotePassed(write.Tables, write.Context, write.Entity, item);
+            if (item.Call.AnswerToken != 0 && write.Tables.Queues.Find(OwedQueues.Messages) is { Dead: > 0 })
+            {
+                // The answer has not been in the entity's own lane, but it overtakes that lane's letters all the same.
+                var call = new EntityCall { Key = write.Key, Message = item.Call.Message };
+                var answer = new OwedItem { Queue = OwedQueues.Messages, Call = call, Number = write.Tables.Clock + 1 };
+                LetterOrder.NotePassed(write.Tables, write.Context, write.Entity, answer);
+            }
         }
     }
 }

@@ -118,6 +118,7 @@ internal static class ErasedWork
         else
         {
             tables.Queues.Change(item.Queue).OfErased += item.AfterErasure == 0 ? 1 : 0;
+            KeptLetters.KeepByDefault(item, step.Context.MachineVersion);
             item.AfterErasure = Math.Max(item.AfterErasure, cancels ? Unanswered : Answered);
         }
 

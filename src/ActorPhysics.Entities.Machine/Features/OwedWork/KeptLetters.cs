@@ -31,9 +31,21 @@ internal static class KeptLetters
         && Receipts.Find(tables, receiver, message.Receipt.Span) is { } closed && IsRefusalOfErased(closed.Reply);
 
     /// <summary>Call before a message becomes a dead letter or gets its answer. Only another entity's refusal counts.</summary>
-    public static void NoteEnd(in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end) =>
+    public static void NoteEnd(in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
+    {
+        KeepByDefault(item, context.MachineVersion);
         item.OutlastsErasure |= end.IsRefusedByErased && context.MachineVersion >= EntityRequests.KeptLettersVersion
             && !entity.SequenceEqual(item.Call.Key.Span);
+    }
+
+    /// <summary>
+    /// Has a message or call keep its data unless its type says otherwise, also one that an earlier release has sent. Of
+    /// the runtime's own messages, only a child's result has data.
+    /// </summary>
+    public static void KeepByDefault(OwedItem item, int machineVersion) =>
+        item.OutlastsErasure |= machineVersion >= EntityRequests.SafeDefaultsVersion
+            && item is { MayBeLost: false, Call.Message.Name: not ['$', ..] or StepItems.EndedMessage }
+            && (item.Queue == OwedQueues.Messages || OwedQueues.IsDestination(item.Queue));
 
     /// <summary>Call when an operator requeues or drops the letter.</summary>
     public static void NoteRemoval(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem letter)

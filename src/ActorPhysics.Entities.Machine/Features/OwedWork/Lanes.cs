@@ -62,7 +62,7 @@ internal sealed class Lanes(EntityTables tables)
 
         byte[] key = OwedKeys.Lane(entity, item);
         BytesPerItem += ((2 * key.Length) + item.CalculateSize() + RowOverheadBytes - BytesPerItem) / AveragedItems;
-        LaneRow? lane = item.IsUnordered ? null : Find(key);
+        LaneRow? lane = item.IsUnordered && !LetterOrder.IsRequeuedInOrder(item) ? null : Find(key);
         item.Position = lane?.End ?? 0;
         HeldCalls.HoldIfInDoubt(tables, context, entity, item);
         if (lane is null)

@@ -16,6 +16,7 @@ internal static class OwedKeys
     /// </summary>
     public static byte[] Lane(ReadOnlySpan<byte> entity, OwedItem item) => item switch
     {
+        _ when LetterOrder.IsRequeuedInOrder(item) => RequeuedTimerLane(entity),
         { IsUnordered: true } => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'u', .. Number(item.Number)]),
         { Queue: OwedQueues.Timers } => TimerLane(entity),
         { Queue: OwedQueues.Messages } => MessageLane(entity, item.Call.Key.Span),
@@ -26,6 +27,9 @@ internal static class OwedKeys
         EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'m', .. receiver]);
 
     public static byte[] TimerLane(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Lanes, entity, "t"u8);
+
+    /// <summary>Requeued firings cannot wait in the lane of the timers, where an expiry may wait for them.</summary>
+    public static byte[] RequeuedTimerLane(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Lanes, entity, "r"u8);
 
     /// <summary>The key of the item at a position of a lane, while it is not the head. It is the address of the head too.</summary>
     public static byte[] Item(ReadOnlySpan<byte> lane, ulong position) => [(byte)EntityTable.Followers, .. lane[1..], .. Number(position)];

@@ -89,13 +89,34 @@ internal static class OwedListing
         }
     }
 
-    /// <summary>A kept letter has the beginning of its request as the payload. So has that of a held item, unless an erasure hides it.</summary>
-    public static IEnumerable<DeadEffect> ReadDead(EntityTables tables)
+    /// <summary>
+    /// A letter that has outlasted its entity has the beginning of its request as the payload. So has that of a held item,
+    /// unless an erasure hides it.
+    /// </summary>
+    public static IEnumerable<DeadEffect> ReadDead(EntityTables tables) =>
+        ReadLetters(tables).Concat(PeriodRecords.Read(tables, ByteString.Empty, ByteString.Empty))
+            .Select(letter => Describe(tables, letter.Key, letter.Row));
+
+    /// <summary>The dead letters, without the <see cref="PeriodRecords"/>.</summary>
+    public static IEnumerable<(byte[] Key, DeadRow Row)> ReadLetters(EntityTables tables)
     {
-        for (StoreCursor row = tables.Scan(EntityTable.DeadLetters); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(OwedKeys.Dead([], []), PeriodRecords.FirstKey); row.MoveNext();)
         {
-            yield return Describe(tables, row.Key, DeadRow.Parser.ParseFrom(row.Value));
+            yield return (row.Key.ToArray(), DeadRow.Parser.ParseFrom(row.Value));
         }
+    }
+
+    /// <summary>A letter's reason, and what an operator must know of its order.</summary>
+    public static string Explain(EntityTables tables, ReadOnlySpan<byte> key, DeadRow dead)
+    {
+        bool hasLostData = dead.Item is { AfterErasure: not 0, OutlastsErasure: false };
+        string? objection = hasLostData ? null : LetterOrder.FindObjection(tables, EntityKeys.EntityOf(key), dead);
+        if ((objection ?? PeriodRecords.DescribeRest(dead.Item)) is not { } advice)
+        {
+            return dead.Reason;
+        }
+
+        return dead.Reason.EndsWith('.') ? $"{dead.Reason} {advice}" : $"{dead.Reason}. {advice}";
     }
 
     /// <summary>Every item, pending or dead.</summary>
@@ -122,9 +143,12 @@ internal static class OwedListing
         dead.Reason += HeldCalls.IsLetter(dead) ? HeldCalls.Identify(dead.Item, held) : "";
         dead.Reason += RequeueDoubts.Describe(tables, entity, dead);
         dead.Reason += KeptLetters.IsOne(dead.Item) ? KeptLetters.Notice : "";
+        dead.Reason = Explain(tables, key, dead);
         DeadEffect letter = DeadLetters.ToEffect(key, dead);
+        bool isOfDeleted = dead.Item.NeedsEntity && entity.SequenceEqual(dead.Item.Call.Key.Span)
+            && dead.Item.AfterErasure == 0 && tables.Rows.ReadHead(entity).Version == 0;
         bool isMessageInDoubt = dead is { IsInDoubt: true, Item: { Queue: OwedQueues.Messages, HeldAs.IsEmpty: true } };
-        OwedItem? shown = isMessageInDoubt || KeptLetters.IsOne(dead.Item) ? dead.Item : held;
+        OwedItem? shown = isMessageInDoubt || isOfDeleted || KeptLetters.IsOne(dead.Item) ? dead.Item : held;
         if (shown is null || (!shown.OutlastsErasure && ErasedWork.MarkOf(tables, entity, shown) != 0))
         {
             return letter;

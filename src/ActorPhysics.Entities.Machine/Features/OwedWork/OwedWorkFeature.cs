@@ -19,13 +19,12 @@ internal sealed class OwedWorkFeature : Feature
         Staying(EntityTable.NamedCalls, Remains.RowsWithoutData),
         Staying(EntityTable.Deadlines, Remains.RowsWithoutData).ByTime(),
         Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = OwedKeys.RankedBytesOf },
-
-        // The KeptLetters are the exception.
-        Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData) with
+        Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.DataUntilDelivered) with
         {
             EntityAt = static _ => 1 + EffectIds.Bytes,
             IsCounted = true,
         },
+        Staying(EntityTable.LetterOrder, Remains.RowsWithoutData),
     ];
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
@@ -33,7 +32,7 @@ internal sealed class OwedWorkFeature : Feature
         if (write.Context.MachineVersion >= EntityRequests.TombstoneVersion)
         {
             rest.NextOwed = ErasedWork.StartOf(write.Entity);
-            DeadLetterErasures.OnErased(write.Tables);
+            DeadLetterErasures.OnErased(write.Tables, write.Context.MachineVersion);
         }
     }
 
@@ -56,6 +55,7 @@ internal sealed class OwedWorkFeature : Feature
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
+        DeletedEntities.Mark(write, outcome);
         if (ids is null)
         {
             return;
@@ -106,7 +106,7 @@ internal sealed class OwedWorkFeature : Feature
     public override void Step(EntityTables tables, in ApplyContext context)
     {
         Sends.EndOverdueCalls(tables, context, TimersFeature.DuePerStep);
-        DeadLetterErasures.Step(tables);
+        DeadLetterErasures.Step(tables, context.MachineVersion);
     }
 
     private static Table Staying(EntityTable id, Remains remains) => Table.BesideState(id, afterDeletion: remains, afterErasure: remains);

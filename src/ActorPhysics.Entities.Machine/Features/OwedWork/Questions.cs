@@ -119,7 +119,8 @@ internal static class Questions
         else if (end.Kind == SettlementKind.Dead)
         {
             item.Call.AnswerToken = 0;
-            DeadLetters.Add(tables, entity, item, end, context.Time);
+            item.NeedsEntity &= entity.SequenceEqual(item.Call.Key.Span);
+            DeadLetters.AddInOrder(tables, context, entity, item, end);
         }
         else if (end.Answer is { } reply && item is { AfterErasure: 0 } or { OutlastsErasure: true }
             && context.MachineVersion >= EntityRequests.KeptStateVersion)
@@ -170,6 +171,8 @@ internal static class Questions
         }
 
         gather.Item.OutlastsErasure |= question.OutlastsErasure;
+        gather.Item.MayBeLost |= question.MayBeLost;
+        gather.Item.NeedsEntity |= question.NeedsEntity;
         gather.ReplyBytes += part.Answer.Body.Length;
         tables.Put([.. key, .. StreamKeys.Number(question.GatherPlace)], part);
         if (--gather.Missing > 0)

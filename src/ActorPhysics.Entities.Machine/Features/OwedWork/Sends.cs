@@ -79,7 +79,9 @@ internal static class Sends
             FirstRun = firstRun,
             AfterErasure = send.AfterErasure,
             OutlastsErasure = send.OutlastsErasure,
+            MayBeLost = send.MayBeLost,
             IsIdempotent = send.IsIdempotent,
+            NeedsEntity = send.NeedsEntity,
         };
 
     public static void EndOverdueCalls(EntityTables tables, in ApplyContext context, int limit)
@@ -125,7 +127,7 @@ internal static class Sends
         }
         else if (end.Kind == SettlementKind.Dead)
         {
-            DeadLetters.Add(tables, entity, item, end, context.Time);
+            DeadLetters.AddInOrder(tables, context, entity, item, end);
         }
         else if (end.Answer is { } answer)
         {
@@ -135,6 +137,7 @@ internal static class Sends
         else
         {
             StepsFeature.Forget(tables, entity, item);
+            PeriodRecords.ContinueAfter(tables, context, entity, item);
         }
 
         UndoneMessages.NoteEnd(tables, entity, item);
@@ -182,6 +185,8 @@ internal static class Sends
             FirstRun = item.FirstRun,
             AfterErasure = ErasedWork.MarkOf(tables, entity, item),
             OutlastsErasure = item.OutlastsErasure,
+            MayBeLost = item.MayBeLost,
+            NeedsEntity = item.NeedsEntity,
         };
 
     private static OwedItem UnrecordedItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>

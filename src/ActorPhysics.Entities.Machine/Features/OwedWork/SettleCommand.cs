@@ -102,6 +102,11 @@ internal static class SettleCommand
 
         item.LastFailure = "";
         tables.Lanes.RemoveHead(context, key, lane);
+        if (end.Kind == SettlementKind.Done || end.IsInDoubt)
+        {
+            LetterOrder.NotePassed(tables, context, EntityKeys.EntityOf(key), item);
+        }
+
         if (item.Call.Origin is null)
         {
             Sends.Conclude(tables, context, EntityKeys.EntityOf(key), item, end);

@@ -52,6 +52,9 @@ internal sealed class ExportedLetters
         {
             letter.Number = write.Tables.Tick(write.Context.Time);
             letter.FirstRun ??= item.FirstRun;
+
+            // A line does not say whether later messages had overtaken it.
+            letter.Order = 0;
             var end = new Settlement { Reason = present?.Reason ?? reason, IsInDoubt = present?.IsInDoubt == true };
             DeadLetters.Add(write.Tables, write.Entity, letter, end, write.Context.Time);
         }

@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -87,8 +88,11 @@ internal static class UndoneMessages
     public static bool IsOwnMessage(ReadOnlySpan<byte> entity, DeadRow dead) =>
         dead.Item.Queue == OwedQueues.Messages && entity.SequenceEqual(dead.Item.Call.Key.Span) && WorkUnderWay.IsOfHandler(dead.Item.Call.Message);
 
-    private static void AddLetter(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem message) =>
+    private static void AddLetter(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem message)
+    {
+        message.Order = context.MachineVersion >= EntityRequests.SafeDefaultsVersion ? LetterOrder.NoPlace : 0;
         DeadLetters.Add(tables, entity, message, new Settlement { Reason = DeadLetters.Describe(message, Reason) }, context.Time);
+    }
 
     /// <summary>Returns its message; null if there is no such letter.</summary>
     private static OwedItem? RemoveLetter(EntityTables tables, ReadOnlySpan<byte> entity, ByteString id)

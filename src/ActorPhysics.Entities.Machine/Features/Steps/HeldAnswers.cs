@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -57,6 +58,7 @@ internal static class HeldAnswers
             if (StepItems.TryDecode(item.Value, Send.Parser) is { Message: { Name: not "", Answer: not null }, Cause.Length: EffectIds.Bytes } held)
             {
                 var late = new Send { Entity = entity, Message = held.Message, Cause = held.Cause, AfterErasure = afterErasure };
+                late.NeedsEntity = afterErasure == 0 && context.MachineVersion >= EntityRequests.SafeDefaultsVersion;
                 answers.Add(Sends.ItemOf(context, entity, late, ids));
             }
         }

@@ -28,6 +28,9 @@ internal static class StepItems
     /// <summary>Asks a child to tell its end again.</summary>
     public const string ProbeMessage = "$step-probe";
 
+    /// <summary>Erases a child whose parent was erased. Its body is a <see cref="ParentRow"/>, as an item has it.</summary>
+    public const string EraseMessage = "$step-erase";
+
     /// <summary>The message to itself by which a process goes on with a fan-out.</summary>
     public const string NextMessage = "$step-next";
 

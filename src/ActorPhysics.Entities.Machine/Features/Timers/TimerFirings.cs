@@ -73,11 +73,18 @@ internal static class TimerFirings
         EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer, OwedItem firing, Settlement end)
     {
         bool repeats = timer.PeriodMs > 0 || end.NextDue != 0;
-        if (repeats)
+        bool keepsOrder = context.MachineVersion >= EntityRequests.SafeDefaultsVersion;
+        MissedPeriods? missed = repeats && keepsOrder ? end.Missed : null;
+        firing.Series = keepsOrder ? LetterOrder.SeriesOf(timer.Name, timer.Message) : 0;
+        if (repeats && missed is null)
         {
+            // Its periods need no record, so only its latest letter is kept.
             DeadLetters.Remove(tables, OwedKeys.Dead(timer.DeadLetter.Span, entity));
             timer.DeadLetter = firing.Id;
+        }
 
+        if (repeats)
+        {
             // The next period has a new token, so this firing can take effect only as a message.
             firing.Call = new EntityCall { Key = firing.Call.Key, Message = firing.Call.Message };
             if (context.MachineVersion >= EntityRequests.FirstRunsVersion)
@@ -90,7 +97,20 @@ internal static class TimerFirings
 
         timer.IsDead = !repeats;
         TimerRows.Save(tables, entity, timer);
-        DeadLetters.Add(tables, entity, firing, end, context.Time);
+        if (missed is not null && LetterOrder.HasLetters(tables, entity, firing.Series, PeriodRecords.MaxLetters))
+        {
+            PeriodRecords.NoteFailed(tables, context, entity, timer, end.Reason);
+        }
+        else
+        {
+            DeadLetters.AddInOrder(tables, context, entity, firing, end);
+        }
+
+        if (missed is not null)
+        {
+            PeriodRecords.NoteMissed(tables, context, entity, timer, missed);
+        }
+
         if (repeats)
         {
             TimerRows.Complete(tables, context, entity, timer.Name, end.NextDue);

@@ -66,6 +66,11 @@ internal sealed class TimersFeature : Feature
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
+        if (outcome.Missed is { MakeUps.Count: > 0 } runs)
+        {
+            PeriodRecords.NoteSkippedRuns(write, runs);
+        }
+
         bool keepsPeriods = outcome.Timers.Count > 0 && SkippedPeriods.OutlastCancellation(write);
         string? renewed = keepsPeriods ? SkippedPeriods.RenewedBy(outcome) : null;
 

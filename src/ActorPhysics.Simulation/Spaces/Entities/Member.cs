@@ -14,6 +14,8 @@ internal sealed record Enrol(int Number, string? Email) : IRequest<string>
 
 internal sealed record Forget;
 
+/// <summary>Without its attribute, a question that fails would keep the secret in a dead letter.</summary>
+[MayBeLostOnErasure]
 internal sealed record Vouch(string Secret) : IRequest<bool>;
 
 internal sealed record Enrolled(int Number, string Secret);

@@ -37,6 +37,9 @@ internal sealed class MemberJudge
 
     public SortedDictionary<string, PollsterState> Pollsters { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>For each pollster, the dead letters of its late replies. They are read before its state.</summary>
+    public SortedDictionary<string, int> LateReplies { get; } = new(StringComparer.Ordinal);
+
     /// <summary>The enrolments that a follower of the events has seen, and those that the named consumer has seen for the first time.</summary>
     public List<(string Id, int Number)> Followed { get; } = [];
 
@@ -80,6 +83,11 @@ internal sealed class MemberJudge
     {
         foreach ((string id, PollsterState state) in Pollsters)
         {
+            if (LateReplies[id] < CountLateReplies(state))
+            {
+                yield return $"{id} has {LateReplies[id]} dead letters for {CountLateReplies(state)} late replies";
+            }
+
             foreach ((int number, string peer) in state.Polls.SelectMany(poll => poll.Peers.Select(peer => (poll.Number, peer))))
             {
                 if (!state.Answers.Exists(answer => answer.Number == number && answer.From == peer))
@@ -103,6 +111,9 @@ internal sealed class MemberJudge
     }
 
     public IEnumerable<(Symptom Symptom, string What)> AllFaults() => Faults.Concat(FaultsOfMembers()).Concat(FaultsOfPolls());
+
+    private static int CountLateReplies(PollsterState state) =>
+        state.Answers.Count(answer => answer.IsTimedOut && !Question.IsRefused(answer.Number));
 
     private IEnumerable<(Symptom, string)> FaultsOfMembers()
     {
@@ -146,7 +157,7 @@ internal sealed class MemberJudge
     {
         foreach ((string id, PollsterState state) in Pollsters)
         {
-            if (state.Replied.Distinct().Count() < state.Replied.Count
+            if (state.Replied.Distinct().Count() < state.Replied.Count || LateReplies[id] > CountLateReplies(state)
                 || state.Answers.DistinctBy(answer => (answer.Number, answer.From)).Count() < state.Answers.Count)
             {
                 yield return (Symptom.ExecutedTwice, $"{id} has handled a question or an answer twice");

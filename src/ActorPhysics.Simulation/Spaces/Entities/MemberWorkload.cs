@@ -6,6 +6,7 @@ using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
@@ -243,6 +244,7 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
     private async Task ReadAllAsync(EntityClient client)
     {
         IReadOnlyDictionary<string, MemberState> members = await ListAsync(client, asOfOneMoment: true).ConfigureAwait(false);
+        DeadEffect[] letters = await DeadLetterListing.ReadAsync(client).ConfigureAwait(false);
         EntityPage<PollsterState> pollsters = await client.States<PollsterState>().ListAsync().ConfigureAwait(false);
         List<(string Id, int[] Numbers)> histories = [];
         foreach (string id in members.Keys.Union(Regulars, StringComparer.Ordinal))
@@ -260,6 +262,7 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
         members.ToList().ForEach(member => _judge.Members.Add(member.Key, member.Value));
         histories.ForEach(history => _judge.Histories[history.Id] = history.Numbers);
         Array.ForEach(Pollster.Ids, id => _judge.Pollsters[id] = pollsters.Items.GetValueOrDefault(id) ?? new PollsterState());
+        Array.ForEach(Pollster.Ids, id => _judge.LateReplies[id] = letters.Count(letter => letter.IsFor(Pollster.Name, id)));
         _missing = _judge.Missing().FirstOrDefault();
     }
 

@@ -22,7 +22,7 @@ internal sealed class PollsterState
     public List<PollAnswer> Answers { get; } = [];
 }
 
-/// <summary>An entity that asks its peers, and lists all that it has handled.</summary>
+/// <summary>An entity that asks its peers, and lists all that it has handled. It has no handler for late replies.</summary>
 internal sealed class Pollster : Entity<PollsterState>
 {
     public const string Name = "pollster";

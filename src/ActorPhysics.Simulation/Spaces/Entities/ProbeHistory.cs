@@ -38,6 +38,9 @@ internal sealed record HandlerRun(int Number, string Entity, object Cause, int P
     /// <summary>0 for a delivery.</summary>
     public int Operation => (Cause as ProbeCall)?.Operation ?? 0;
 
+    /// <summary>Whether it handled an answer or its own message, and found that its entity had been deleted since.</summary>
+    public bool IsLate { get; init; }
+
     public override string ToString() => $"run {Number} of '{Entity}' ({Cause}, on state {Parent})";
 }
 
@@ -93,6 +96,12 @@ internal sealed record ProbeObservations(ProbeWatch Feed)
     /// <summary>Those of the cluster whose backup this one started from.</summary>
     public List<(int Sender, string Key, string Answer)> FormerServiceCalls { get; } = [];
 
+    /// <summary>When the operator first forced the requeue of a letter that later work had overtaken.</summary>
+    public int FirstForcedAt { get; set; } = int.MaxValue;
+
+    /// <summary>For each entity, the periods of its timers that the dead letters have recorded as missed.</summary>
+    public SortedDictionary<string, long> MissedPeriods { get; } = new(StringComparer.Ordinal);
+
     /// <summary>What a client could tell by itself.</summary>
     public List<(Symptom Symptom, string What)> Faults { get; } = [];
 }
@@ -130,6 +139,7 @@ internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : I
         DateTimeOffset latest = LatestTrueTime();
         var run = new HandlerRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors))
         {
+            IsLate = parent == 0 && (cause is ProbeRequest || (cause is ProbeMessage own && Runs[own.Sender].Entity == entity)),
             LatestTrueTime = latest,
             ErrorOfAll = IsErrorOfAll(now - latest) ? now - latest : TimeSpan.Zero,
         };

@@ -21,6 +21,9 @@ internal sealed class ProbeJudge
     private readonly List<HandlerRun> _committed;
     private readonly ILookup<int, HandlerRun> _byOperation;
 
+    // The answers and messages that have found their entity deleted.
+    private readonly HashSet<object> _late;
+
     public ProbeJudge(ProbeHistory history, ProbeObservations seen)
     {
         (_history, _seen) = (history, seen);
@@ -31,13 +34,14 @@ internal sealed class ProbeJudge
 
         _committed = [.. _states.Values.SelectMany(states => states).Where(state => state != 0).Select(RunOf)];
         _byOperation = _committed.ToLookup(run => run.Operation);
+        _late = [.. history.Runs.Values.Where(run => run.IsLate).Select(run => run.Cause)];
     }
 
     /// <summary>Each rule may rely on those before it.</summary>
     public (Symptom Symptom, string What)? FirstFault() =>
         _seen.Faults.Concat(_history.TornReads.Select(what => (Symptom.WrongRead, what)))
             .Concat(ChainFaults()).Concat(OperationFaults()).Concat(_states.Keys.SelectMany(TimerFaults))
-            .Concat(MessageFaults()).Concat(AnswerFaults())
+            .Concat(_states.Keys.SelectMany(PeriodFaults)).Concat(MessageFaults()).Concat(AnswerFaults())
             .Concat(ReadFaults()).Concat(MomentFaults()).Concat(WatchFaults()).Cast<(Symptom, string)?>().FirstOrDefault();
 
     /// <summary>Checks strict serializability, with each entity as the list of its states. Needs a history without a <see cref="FirstFault"/>.</summary>
@@ -91,6 +95,8 @@ internal sealed class ProbeJudge
         tally.Add("TimerFired", _committed.Count(run => run.Cause is ProbeTimer));
         tally.Add("MessageHandled", _committed.Count(run => run.Cause is ProbeMessage));
         tally.Add("AnswerHandled", _committed.Count(run => run.Cause is ProbeRequest));
+        tally.Add("LateWorkRequeued", _committed.Count(run => _late.Contains(run.Cause)));
+        tally.Add("PeriodMissed", (int)_seen.MissedPeriods.Values.Sum());
         tally.Add("Deletion", _committed.Count(run => IsDeleted(run.Number)));
     }
 
@@ -121,6 +127,11 @@ internal sealed class ProbeJudge
         foreach (IGrouping<object, HandlerRun> twice in _committed.Where(run => run.Cause is not ProbeTimer).GroupBy(run => run.Cause).Where(runs => runs.Skip(1).Any()))
         {
             yield return (Symptom.ExecutedTwice, $"{string.Join(" and ", twice)} took effect");
+        }
+
+        foreach (HandlerRun late in _committed.Where(run => run.IsLate))
+        {
+            yield return (Symptom.WrongResult, $"{late} has created its deleted entity again");
         }
 
         foreach ((int before, int state) in _states.Values.SelectMany(states => states.Zip(states.Skip(1))))
@@ -201,6 +212,28 @@ internal sealed class ProbeJudge
         bool MayCount(HandlerRun run) => _seen.Operations.Exists(each => each.Began == run.Operation && (each.Reply is [] ? each.IsInDoubt : each.Reply[0] == run.Number));
     }
 
+    /// <summary>Each period that was due when a timer fired and went on has either fired too, or is recorded as missed.</summary>
+    private IEnumerable<(Symptom, string)> PeriodFaults(string entity)
+    {
+        long missed = _committed.Where(run => run.Entity == entity && run.Cause is ProbeTimer)
+            .GroupBy(run => (ProbeTimer)run.Cause).Sum(firings => CountLeastMissed(firings.Key, [.. firings]));
+        if (_seen.MissedPeriods.GetValueOrDefault(entity) is var recorded && recorded < missed)
+        {
+            yield return (Symptom.KeyLost, $"the timers of '{entity}' have missed {missed} periods, and {recorded} are recorded");
+        }
+    }
+
+    private long CountLeastMissed(ProbeTimer cause, HandlerRun[] firings)
+    {
+        HandlerRun setter = RunOf(cause.Setter);
+        int last = Array.FindLastIndex(firings, run => !run.Timers.Exists(each => each.Name == cause.Name));
+        bool wereClocksRight = firings.Append(setter).All(run => run.ErrorOfAll == TimeSpan.Zero);
+        return last >= 0 && wereClocksRight
+            && setter.Timers.FindLast(each => each.Name == cause.Name).Timer is { Period: { } period } timer
+            ? Math.Max(0, (long)((firings[last].Now - timer.Due) / period) - last)
+            : 0;
+    }
+
     /// <summary>While most clocks are ahead, whatever is due by them fires. A timer that wrong clocks set has no due time by true time.</summary>
     private string? Earliness(HandlerRun run, PlannedTimer timer)
     {
@@ -221,7 +254,13 @@ internal sealed class ProbeJudge
             .ToLookup(each => each.Pair, each => each.Message);
         ILookup<(string, string), ProbeMessage> handled = _committed.Where(run => run.Cause is ProbeMessage)
             .ToLookup(run => (RunOf(((ProbeMessage)run.Cause).Sender).Entity, run.Entity), run => (ProbeMessage)run.Cause);
-        foreach ((string, string) pair in sent.Concat(handled).Select(each => each.Key).Where(pair => !sent[pair].SequenceEqual(handled[pair])))
+
+        // Only a letter that the operator has forced may leave its place.
+        object[] forced = [.. _committed.Where(run => run.Number > _seen.FirstForcedAt).Select(run => run.Cause).Intersect(_late)];
+        bool IsInOrder((string, string) pair) => sent[pair].Count() == handled[pair].Count()
+            && sent[pair].Except(forced).SequenceEqual(handled[pair].Except(forced));
+
+        foreach ((string, string) pair in sent.Concat(handled).Select(each => each.Key).Where(pair => !IsInOrder(pair)))
         {
             yield return (sent[pair].Except(handled[pair]).Any() ? Symptom.KeyLost : Symptom.NoLegalOrder,
                 $"the pair {pair} sent [{string.Join(", ", sent[pair])}], and handled [{string.Join(", ", handled[pair])}]");

@@ -25,6 +25,7 @@ internal sealed class ProbeWorkload : EntityWorkload
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan OperatorPause = TimeSpan.FromSeconds(1);
     private static readonly DeadLetterFilter Held = new() { Reason = "Held: " };
+    private static readonly DeadLetterFilter Late = new() { Reason = "was deleted or has expired" };
 
     private readonly ProbeHistory _history;
     private ProbeObservations _seen;
@@ -104,11 +105,15 @@ internal sealed class ProbeWorkload : EntityWorkload
     protected override async Task CheckAsync(EntityClient client)
     {
         await UntilAsync(client, () => _backup is not { IsCompleted: false }).ConfigureAwait(false);
-        await Task.WhenAll(_history.Ids.Select(id => InsistAsync(client, () => OperateAsync(client, [(id, ProbeAction.Mark)], isTransaction: false, hasKey: false)))).ConfigureAwait(false);
+        await Task.WhenAll(_history.Ids.Select(id => MarkAsync(client, id))).ConfigureAwait(false);
         await InsistAsync(client, () => LookUpAsync(client, Random.Below(Probe.Colors), asOfOneMoment: false)).ConfigureAwait(false);
         (_seen.Feed.Token, _isAuditing) = (FeedOffset.Start.ToString(), true);
         Spawn(client, WatchAsync(client, _seen.Feed));
-        await UntilAsync(client, () => Fault is null).ConfigureAwait(false);
+        while (Fault is not null)
+        {
+            await TryAsync(SettleLettersAsync(client)).ConfigureAwait(false);
+            await DelayAsync(client, Pause).ConfigureAwait(false);
+        }
     }
 
     private static async Task<string> SendAsync(EntityClient client, ProbeOperation operation, int request)
@@ -153,6 +158,39 @@ internal sealed class ProbeWorkload : EntityWorkload
         while (!await TryAsync(attempt()).ConfigureAwait(false))
         {
             await DelayAsync(client, Pause).ConfigureAwait(false);
+        }
+    }
+
+    private Task MarkAsync(EntityClient client, string id) =>
+        InsistAsync(client, () => OperateAsync(client, [(id, ProbeAction.Mark)], isTransaction: false, hasKey: false));
+
+    /// <summary>The operator counts the missed periods, and gives a deleted entity a state so that it can take its letters.</summary>
+    private async Task SettleLettersAsync(EntityClient client)
+    {
+        DeadEffect[] letters = await DeadLetterListing.ReadAsync(client).ConfigureAwait(false);
+        foreach (string id in _history.Ids)
+        {
+            long listed = letters.Where(letter => letter.IsFor(Probe.Name, id)).Sum(letter => letter.CountPeriods());
+            _seen.MissedPeriods[id] = Math.Max(listed, _seen.MissedPeriods.GetValueOrDefault(id));
+        }
+
+        _history.Next();
+        if (!letters.Any(Late.Matches))
+        {
+            return;
+        }
+
+        await MarkAsync(client, _history.Ids[0]).ConfigureAwait(false);
+        ActorPhysicsClient connection = TestAccess.ConnectionOf(client);
+        foreach (GroupId group in (await OutboxClient.ReadAllAsync(connection, most: 0).ConfigureAwait(false)).Keys)
+        {
+            var outbox = new OutboxClient(connection, group);
+            if (await outbox.RequeueMatchingAsync(Late).ConfigureAwait(false) is { Requeued: 0, InDoubt: > 0 })
+            {
+                _seen.FirstForcedAt = Math.Min(_seen.FirstForcedAt, _history.Next());
+                await outbox.RequeueMatchingAsync(Late, force: true).ConfigureAwait(false);
+                Tally.Add("OvertakenLetterForced");
+            }
         }
     }
 
@@ -352,7 +390,7 @@ internal sealed class ProbeWorkload : EntityWorkload
 
     /// <summary>
     /// The operator releases the destinations. A probe chooses at random, so a restore also puts some of its calls in
-    /// doubt. The operator forces those, and no other dead letter.
+    /// doubt. The operator forces those.
     /// </summary>
     private async Task ReleaseHeldCallsAsync(EntityClient client, Task until)
     {

@@ -54,7 +54,8 @@ internal sealed class OwingMachine : IReplicatedStateMachine, IOwingMachine
 
     public IEnumerable<DeadEffect> ReadDead() => Dead.Values;
 
-    public DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now)
+    public DeadLetterChange ChangeDead(
+        DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now, int machineVersion)
     {
         DeadEffect[] rest = [.. Dead.Values.Where(dead => after is null || dead.Effect.Id.CompareTo(after.Value) > 0)];
         DeadEffect[] page = filter.Ids.IsEmpty ? [.. rest.Take(PageSize)] : rest;

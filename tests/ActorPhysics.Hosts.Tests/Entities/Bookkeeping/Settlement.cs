@@ -6,6 +6,7 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 internal sealed class Settlement(Site site, Provider provider, Clients clients, Inspector inspector)
 {
     private const string Erasures = "$erasures";
+    private const string Periods = "$periods";
 
     /// <summary>The service is at rest afterwards.</summary>
     public async Task RunAsync()
@@ -23,7 +24,10 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
         await inspector.UntilAtRestAsync(DecideHeldAsync);
         foreach (DeadLetter letter in (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures))
         {
-            await site.Cluster.SucceedsAsync("outbox", "requeue", letter.Id);
+            // What a customer is sent may come in any order. No other letter may have been overtaken.
+            bool isForCustomer = letter.Reason.StartsWith("customer/", StringComparison.Ordinal);
+            string[] force = isForCustomer && letter.Reason.Contains("overtaken", StringComparison.Ordinal) ? ["--force"] : [];
+            await site.Cluster.SucceedsAsync(["outbox", "requeue", letter.Id, .. force]);
         }
 
         await inspector.UntilAtRestAsync(DecideHeldAsync);
@@ -52,11 +56,15 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
         await site.OutboxAsync("drop", "--destination", Provider.Meters, "--reason", "Held: its timer has skipped periods");
     }
 
-    /// <summary>Leaves out the notices of the schedule, whose times change with each build.</summary>
+    /// <summary>
+    /// Leaves out the notices of the schedule, whose times change with each build, and the periods that meters have missed.
+    /// A meter takes its number of readings anyway. The schedule catches up, so it must have no such record.
+    /// </summary>
     private async Task<DeadLetter[]> ReadDeadLettersAsync() =>
     [
         .. from letter in JsonNode.Parse(await site.OutboxAsync("--dead", "--most", "1000", "--json"))!["effects"]!.AsArray()
            where !$"{letter["reason"]}".Contains("The times went from", StringComparison.Ordinal)
+           where $"{letter["queue"]}" != Periods || !$"{letter["owner"]}".StartsWith("'meter/", StringComparison.Ordinal)
            select new DeadLetter($"{letter["id"]}", $"{letter["queue"]}", $"{letter["owner"]}", $"{letter["reason"]}"),
     ];
 
