@@ -32,8 +32,8 @@ public sealed class KeptLetterTests
         ThrowingMessage,
         Question,
         Questions,
-        DeclaredMessage,
-        DeclaredCall,
+        PlainMessage,
+        PlainCall,
     }
 
     [Theory]
@@ -89,10 +89,10 @@ public sealed class KeptLetterTests
     }
 
     [Theory]
-    [InlineData(Way.DeclaredMessage, true)]
-    [InlineData(Way.DeclaredMessage, false)]
-    [InlineData(Way.DeclaredCall, true)]
-    public async Task A_declared_payment_outlasts_any_failure(Way way, bool erasesSenderFirst)
+    [InlineData(Way.PlainMessage, true)]
+    [InlineData(Way.PlainMessage, false)]
+    [InlineData(Way.PlainCall, true)]
+    public async Task A_plain_payment_outlasts_any_failure(Way way, bool erasesSenderFirst)
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
         await PayBehindKnockAsync(cluster, way);
@@ -107,7 +107,7 @@ public sealed class KeptLetterTests
     }
 
     [Fact]
-    public async Task Any_other_payment_that_fails_loses_its_data()
+    public async Task A_payment_that_may_be_lost_loses_its_data_after_any_other_failure()
     {
         await using HostCluster cluster = await StartAsync(Host.Standalone);
         await PayBehindKnockAsync(cluster, Way.Message);
@@ -205,14 +205,14 @@ public sealed class KeptLetterTests
 
     internal sealed record Freeze(bool IsFrozen);
 
+    [MayBeLostOnErasure]
     internal sealed record Credit(long Cents, string Memo, bool NeedsPurse = false) : IRequest<bool>;
 
+    [MayBeLostOnErasure]
     internal sealed record FussyCredit(long Cents);
 
-    [OutlastsErasure]
-    internal sealed record DeclaredCredit(long Cents);
+    internal sealed record PlainCredit(long Cents);
 
-    [OutlastsErasure]
     internal sealed record Payout(long Cents);
 
     internal sealed class PurseState
@@ -258,8 +258,8 @@ public sealed class KeptLetterTests
                 Way.Question => () => this.Ask<Purse>("ben", credit, Timeout.InfiniteTimeSpan),
                 Way.Questions => () => this.AskAll<Purse, Credit>([("ben", credit)], Timeout.InfiniteTimeSpan),
                 Way.ThrowingMessage => () => Send<Purse>("ben", new FussyCredit(transfer.Cents)),
-                Way.DeclaredMessage => () => Send<Purse>("ben", new DeclaredCredit(transfer.Cents)),
-                Way.DeclaredCall => () => Call("bank", new Payout(transfer.Cents)),
+                Way.PlainMessage => () => Send<Purse>("ben", new PlainCredit(transfer.Cents)),
+                Way.PlainCall => () => Call("bank", new Payout(transfer.Cents)),
                 _ => () => Send<Purse>("ben", credit),
             };
             pay();
@@ -273,7 +273,7 @@ public sealed class KeptLetterTests
 
         public void Handle(FussyCredit credit) => State.Cents += Exists ? credit.Cents : throw new InvalidOperationException("No such purse.");
 
-        public void Handle(DeclaredCredit credit) => Handle(new Credit(credit.Cents, Memo: ""));
+        public void Handle(PlainCredit credit) => Handle(new Credit(credit.Cents, Memo: ""));
 
         public void Handle(Answer<Credit, bool> answer) => State.Cents += answer.Failure is null ? 0 : answer.Request.Cents;
 

@@ -20,6 +20,7 @@ public sealed record Tell(string Id, string Greeting, Keep Message);
 
 public sealed record Pay(string Card) : IRequest<string>;
 
+[MayBeLostOnErasure]
 public sealed record Mail(string Text);
 
 public sealed record Greet(string Text) : IRequest<bool>;

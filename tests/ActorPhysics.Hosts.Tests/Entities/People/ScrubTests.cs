@@ -43,7 +43,12 @@ public sealed class ScrubTests
             random);
         town.OpenProvider();
         Person.Stuck.Remove(Secret[^6..], out _);
-        await HostCluster.UntilAsync(async () => (long)(await StatusAsync(town))["pending"]! == 0);
+        await HostCluster.UntilAsync(async () =>
+        {
+            // Failed messages keep their data until an operator decides.
+            await Task.WhenAll(erased.Select(id => town.Cluster.RunAsync("outbox", "drop", "--key-prefix", $"person/{id}")));
+            return (long)(await StatusAsync(town))["pending"]! == 0;
+        });
         string report = await town.Cluster.SucceedsAsync("entities", "scrub");
 
         string backup = Path.Combine(town.Cluster.Folder, "later.backup");

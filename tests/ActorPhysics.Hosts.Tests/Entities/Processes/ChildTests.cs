@@ -84,7 +84,7 @@ public sealed class ChildTests
         await UntilScenesAsync("Start", 4);
         await cluster.SucceedsAsync("entities", "delete", "film", "a", "--force", "--erase");
 
-        await UntilScenesAsync("CancelledByParent", 4);
+        await HostCluster.UntilAsync(async () => (await entities.States<SceneState>().ListAsync()).Items.Count == 0);
         Assert.Empty(await entities.ReadChildrenAsync("film", "a").ToListAsync());
 
         Task UntilScenesAsync(string step, int count) =>

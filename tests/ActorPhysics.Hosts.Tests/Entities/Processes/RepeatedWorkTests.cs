@@ -118,13 +118,14 @@ public sealed class RepeatedWorkTests
         EntityClient entities = cluster.EntitiesOf(1);
         await Task.WhenAll("bcd".Select(id => entities.Get<Bill>($"{id}").AskAsync(new NewCard("card"))));
         await cluster.SucceedsAsync("outbox", "pause", "--timers");
+        await entities.Get<Rebate>("relay").AskAsync(new RelayRebate(Discount: null));
         await entities.Get<Rebate>("run").AskAsync(new Discount(1));
         Dictionary<string, JsonObject> lines = await ExportAsync(cluster, "rebate");
         await cluster.SucceedsAsync("outbox", "resume", "--all");
         await ExpectDiscountsAsync(1, 1, 1);
 
         await entities.Get<Bill>("a").AskAsync(new NewCard("card"));
-        await ImportAsync(cluster, lines["run"]);
+        await ImportAsync(cluster, lines["run"], lines["relay"]);
         await ExpectDiscountsAsync(1, 1, 1, 1);
 
         await entities.Get<Rebate>("run").AskAsync(new StartJob<Discount>(new Discount(1)));
@@ -234,11 +235,20 @@ public sealed class RepeatedWorkTests
     {
         public void Handle(Discount discount) => SetTimer("start", TimeSpan.Zero, new BeginRebate(discount));
 
-        // A job must not exist before its start.
+        // A job must not exist before its start, and only another entity's message can create it again.
         public void Handle(BeginRebate begin)
         {
             Delete();
-            Send<Rebate>(Id, new StartJob<Discount>(begin.Discount, PerSecond: 2));
+            Send<Rebate>("relay", new RelayRebate(begin.Discount));
+        }
+
+        public void Handle(RelayRebate relay)
+        {
+            State.Examined++;
+            if (relay.Discount is { } discount)
+            {
+                Send<Rebate>("run", new StartJob<Discount>(discount, PerSecond: 2));
+            }
         }
 
         protected override EntityQuery<BillState> Receivers(EntityClient entities, Discount message) =>
@@ -246,4 +256,7 @@ public sealed class RepeatedWorkTests
     }
 
     internal sealed record BeginRebate(Discount Discount);
+
+    /// <param name="Discount">Null only creates the relay, so that a backup has it.</param>
+    internal sealed record RelayRebate(Discount? Discount);
 }

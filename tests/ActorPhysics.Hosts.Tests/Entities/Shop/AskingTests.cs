@@ -29,7 +29,8 @@ public sealed class AskingTests
         await entities.Get<Shelf>("closed").AskAsync(new Open());
         Assert.Equal([5, 0], (await entities.States<Taken>().WaitUntilAsync("closed", state => state.Counts.Count == 2)).Counts);
         Assert.Equal(1, (await entities.States<Heard>().GetAsync("late"))!.Messages);
-        Assert.DoesNotContain("Take", await cluster.SucceedsAsync("outbox", "--dead"));
+        await HostCluster.UntilAsync(async () => (await entities.ReadFailuresAsync("buyer")).Items
+            is [{ Request: "LateAnswer<Take>", IsGivenUp: true }]);
 
         Line[] tooMany = [.. Enumerable.Repeat(new Line("a", 1), 257)];
         Assert.Contains(
