@@ -81,8 +81,8 @@ internal sealed class HandlerRun(
     private ValueTask FilterAsync(IEntityFilter[] filters, Entity entity)
     {
         _flow.Filters = filters;
-        var invocation =
-            new EntityInvocation(context.Type.Name, context.Id, request, services.Cause == HandlerCause.Client)
+        bool isFromClient = services.Cause == HandlerCause.Client;
+        var invocation = new EntityInvocation(context.Type.Name, context.Id, request, isFromClient)
         {
             IsSharedByTenants = context.Type.Rules.IsSharedByTenants,
         };
