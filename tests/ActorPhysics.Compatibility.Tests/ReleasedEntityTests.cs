@@ -45,7 +45,7 @@ public sealed class ReleasedEntityTests : IDisposable
         await ZipFile.ExtractToDirectoryAsync(Release.PathOf(version, $"{EntityContents.Backup}.zip"), _folder);
         string data = Path.Combine(_folder, "restored");
 
-        BackupFile.Restore(Path.Combine(_folder, EntityContents.Backup), data);
+        BackupFile.RestoreWithErased(Path.Combine(_folder, EntityContents.Backup), data);
 
         await CheckAsync(new FeatureSet(store, HasEntities: true), data, earlierStarts: 0, isRestored: true);
     }

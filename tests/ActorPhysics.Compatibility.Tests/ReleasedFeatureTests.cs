@@ -64,7 +64,7 @@ public sealed class ReleasedFeatureTests : IDisposable
         await ZipFile.ExtractToDirectoryAsync(Release.PathOf(version, $"{FeatureSet.Backup}.zip"), _folder);
         string data = Path.Combine(_folder, "restored");
 
-        BackupFile.Restore(Path.Combine(_folder, FeatureSet.Backup), data);
+        BackupFile.RestoreWithErased(Path.Combine(_folder, FeatureSet.Backup), data);
 
         await using var cluster = new FeatureCluster(new FeatureSet(store), data);
         await cluster.StartAsync();

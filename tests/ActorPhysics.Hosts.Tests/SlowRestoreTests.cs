@@ -20,7 +20,7 @@ public sealed class SlowRestoreTests
         string file = Path.Combine(old.Folder, "backup");
         string target = Path.Combine(old.Folder, "restored");
         await BackupFile.SaveAsync(file, output => backup.WriteAsync(output));
-        BackupFile.Restore(file, target);
+        BackupFile.RestoreWithErased(file, target);
         IEnumerable<string> settings = File.ReadLines(BackupFile.SettingsIn(target)!)
             .Where(line => line.StartsWith("  cluster.", StringComparison.Ordinal))
             .Append("node.founding-timeout = 1 ms");

@@ -68,7 +68,7 @@ internal sealed class Cluster : IDisposable
     public Task RestoreAsync(string build)
     {
         string unpacked = Path.Combine(_folder, "unpacked");
-        BackupFile.Restore(BackupPath, unpacked);
+        BackupFile.RestoreWithErased(BackupPath, unpacked);
         Array.ForEach(Nodes, node => CopyFolder(unpacked, RestoreFolderOf(node)));
         _isRestored = true;
         return StartAllAsync(build);

@@ -31,7 +31,8 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
 
     public long SizeBytes => ArchiveReader.IsArchive(address) ? Sections.Manifest.Groups.Sum(Sections.SizeOf) : new FileInfo(address).Length;
 
-    private IEnumerable<BackupGroup> EntityShards => Sections.Manifest.Groups.Where(group => BackupErasures.HoldsEntities(Sections, group));
+    private IEnumerable<BackupGroup> EntityShards =>
+        Sections.Manifest.Groups.Where(group => ErasureFrames.HoldsEntities(Sections, group));
 
     private bool HasErasures => (Sections.Manifest.Groups.Any(group => group.LastErasure > 1) || _repeatsErasures) && EntityShards.Any();
 

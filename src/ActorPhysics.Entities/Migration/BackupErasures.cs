@@ -14,12 +14,6 @@ internal static class BackupErasures
     /// <inheritdoc cref="LaterErasures.Read"/>
     public static ByteString Read(BackupSections backup, ulong after) => LaterErasures.Read(backup, after);
 
-    public static bool HoldsEntities(BackupSections backup, BackupGroup group)
-    {
-        using Stream section = backup.Open(group.Id);
-        return BackupState.PeekMachine(section) == EntityRequests.Name;
-    }
-
     /// <summary>What a cluster that starts from this backup will ask its operator to settle.</summary>
     public static (string Key, string Reason)[] ReadUnfinished(BackupSections backup)
     {

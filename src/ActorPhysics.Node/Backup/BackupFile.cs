@@ -45,7 +45,9 @@ public static class BackupFile
     /// Verifies a backup, then unpacks it. Nodes with empty storage whose settings include <see cref="SettingsIn"/> start as the restored cluster.
     /// </summary>
     /// <exception cref="InvalidDataException">The backup is damaged. Nothing was written.</exception>
-    /// <exception cref="ArgumentException">The folder is not empty. Nothing was written.</exception>
+    /// <exception cref="ArgumentException">
+    /// The folder is not empty, or the backup has entities (see <see cref="RestoreWithErased"/>). Nothing was written.
+    /// </exception>
     public static BackupSummary Restore(string path, string folder) => Restore(path, folder, majoritySpaces: []);
 
     /// <inheritdoc cref="Restore(string, string)"/>
@@ -55,8 +57,17 @@ public static class BackupFile
 
     /// <inheritdoc cref="Restore(string, string, IReadOnlyCollection{string})"/>
     /// <param name="hold">Whether the restored cluster starts with its timers, calls and effects paused, until an operator resumes them.</param>
-    public static BackupSummary Restore(string path, string folder, IReadOnlyCollection<string> majoritySpaces, bool hold) =>
-        Restore(() => BackupSections.OfFile(path), folder, majoritySpaces, hold);
+    public static BackupSummary Restore(
+        string path, string folder, IReadOnlyCollection<string> majoritySpaces, bool hold) =>
+        Restore(() => RequireNoEntities(BackupSections.OfFile(path)), folder, majoritySpaces, hold);
+
+    /// <summary>
+    /// Restores a backup that may have entities. Those that were erased after it come back, so erase them again.
+    /// </summary>
+    /// <inheritdoc cref="Restore(string, string, IReadOnlyCollection{string}, bool)" path="/param"/>
+    public static BackupSummary RestoreWithErased(
+        string path, string folder, IReadOnlyCollection<string>? majoritySpaces = null, bool hold = false) =>
+        Restore(() => BackupSections.OfFile(path), folder, majoritySpaces ?? [], hold);
 
     internal static BackupSummary Restore(Func<BackupSections> open, string folder, IReadOnlyCollection<string> majoritySpaces, bool hold)
     {
@@ -101,6 +112,14 @@ public static class BackupFile
         file.Flush();
         FileSync.SyncFile(file.SafeFileHandle, file.Name);
     }
+
+    private static BackupSections RequireNoEntities(BackupSections backup) =>
+        backup.Manifest.Groups.Any(group => ErasureFrames.HoldsEntities(backup, group))
+            ? throw new ArgumentException(
+                "A file knows nothing of later erasures, so erased entities would come back. "
+                + "Run 'actorphysics restore' with --erasures-from and your newest backup. "
+                + "If nothing was erased since, or you will erase it again, call BackupFile.RestoreWithErased.")
+            : backup;
 
     private static async Task<BackupSummary> WriteEncryptedAsync(Stream file, BackupKey key, Func<Stream, Task<BackupSummary>> write)
     {

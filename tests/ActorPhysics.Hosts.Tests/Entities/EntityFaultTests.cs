@@ -94,7 +94,10 @@ public sealed class EntityFaultTests
         await old.EntitiesOf(1).Get<Wallet>("a").AskAsync(new Add(10));
         string token = (await old.EntitiesOf(1).States<WalletState>().WatchAllAsync().FirstAsync()).Token;
 
-        BackupFile.Restore(file, folder);
+        ArgumentException refusal = Assert.Throws<ArgumentException>(() => BackupFile.Restore(file, folder));
+        Assert.Contains("RestoreWithErased", refusal.Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(folder));
+        BackupFile.RestoreWithErased(file, folder);
         string settings = await File.ReadAllTextAsync(BackupFile.SettingsIn(folder)!) + "\nactorphysics.group-defaults.members = [1]";
         string database = $"Data Source=\"{Path.Combine(old.Folder, "shop.db")}\"";
         using IHost restored = await new HostBuilder().ConfigureServices(services => services.AddEntityClient().AddAkka("shop", akka => akka.AddHocon(settings, HoconAddMode.Prepend)

@@ -28,6 +28,12 @@ internal static class ErasureFrames
         }
     }
 
+    public static bool HoldsEntities(BackupSections backup, BackupGroup group)
+    {
+        using Stream section = backup.Open(group.Id);
+        return BackupState.PeekMachine(section) == EntityRequests.Name;
+    }
+
     /// <summary>Copies a backup into an empty spool, and returns that copy with the erasures.</summary>
     public static BackupSections AddTo(BackupSections backup, ByteString erasures, GroupSpool spool)
     {
