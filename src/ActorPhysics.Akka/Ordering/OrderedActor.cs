@@ -1,13 +1,15 @@
 using Akka.Actor;
+using Akka.Dispatch;
 using Akka.Event;
 
 namespace ActorPhysics.Akka.Ordering;
 
 /// <summary>
-/// An actor whose messages are handled elsewhere, with the order and the stop of an ordinary actor. It needs the
-/// <see cref="OrderedMailbox"/>. See docs/design/actors.md.
+/// An actor whose messages are handled elsewhere, with the order and the stop of an ordinary actor. Akka.NET gives
+/// it the <see cref="OrderedMailbox"/>, and refuses any other. See docs/design/actors.md.
 /// </summary>
-internal sealed class OrderedActor(Backlogs backlogs, ILetterHandler handler) : UntypedActor
+internal sealed class OrderedActor(Backlogs backlogs, ILetterHandler handler)
+    : UntypedActor, IRequiresMessageQueue<OrderedMailbox.PillQueue>
 {
     // A restarted actor keeps its backlog, as an ordinary one keeps its mailbox.
     private readonly Backlog _backlog =

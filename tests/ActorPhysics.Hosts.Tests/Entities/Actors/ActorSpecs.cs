@@ -79,6 +79,17 @@ public sealed class ActorSpecs(SharedClusters clusters) : IDisposable
         await HostCluster.UntilAsync(() => Task.FromResult(CountOf(dead, late) == 1));
     }
 
+    [Fact]
+    public async Task A_mailbox_that_would_lose_messages_at_a_stop_is_refused()
+    {
+        ActorSystem system = await SystemAsync();
+        Props props = PropsOf(Kind.OneEntity, system, _id).WithMailbox("akka.actor.default-mailbox");
+
+        Exception refusal = Assert.ThrowsAny<Exception>(() => system.ActorOf(props));
+
+        Assert.Contains("OrderedMailbox", refusal.ToString(), StringComparison.Ordinal);
+    }
+
     [Theory]
     [MemberData(nameof(Kinds))]
     public async Task The_messages_that_a_sudden_stop_leaves_are_dead_letters(Kind kind)
