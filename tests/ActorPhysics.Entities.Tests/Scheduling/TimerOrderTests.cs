@@ -1,4 +1,3 @@
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
