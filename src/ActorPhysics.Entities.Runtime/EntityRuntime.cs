@@ -176,7 +176,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
     public IEnumerable<NodeProblem> FindStalls(bool showsData) =>
         _consumers.FindProblems(showsData).Concat(_absent.Problems)
             .Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData))
-            .Concat(Names.Refusals.Select(refusal => new NodeProblem(refusal, BlocksReadiness: true)));
+            .Concat(Names.FindProblems().Select(problem => new NodeProblem(problem, BlocksReadiness: true)));
 
     /// <summary>Random, so that no version comes back after a deletion or a restore. Callable on any loop.</summary>
     public ulong NewVersion()

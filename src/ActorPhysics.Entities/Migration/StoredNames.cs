@@ -32,7 +32,11 @@ internal sealed class StoredNames(EntityCaller caller, EntityTypes types)
     /// </summary>
     public Func<Func<EntityCaller, Task<bool>>, Task> Run { get; set; } = check => check(caller);
 
-    public IEnumerable<string> Refusals => _refusals.Values;
+    /// <summary>What keeps the node from being ready. A check that has failed begins again.</summary>
+    public IEnumerable<string> FindProblems() =>
+        Volatile.Read(ref _check) is null || Check().IsCompletedSuccessfully
+            ? _refusals.Values
+            : [NotCheckedInTime().Message];
 
     public static RequestTimedOutException NotCheckedInTime() =>
         new("The node has yet to compare its entity types with the stored ones, for which all shards must answer.");
@@ -120,10 +124,13 @@ internal sealed class StoredNames(EntityCaller caller, EntityTypes types)
             throw new EntityException(
                 EntityFailure.IncompatibleState,
                 $"Entity '{type.Name}/{id}' has items in '{former}', which this build does not declare, "
-                + $"and none in '{present}'. If that is its new name, pass \"{former}\" to MapOf or ListOf again. "
-                + $"If those items are no longer needed, put [RemovedMember(\"{former}\")] on the entity's class.");
+                + $"and none in '{present}'. {HowToKeep(former)}");
         }
     }
+
+    private static string HowToKeep(string former) =>
+        $"If that is its new name, pass \"{former}\" to MapOf or ListOf again. "
+        + $"If those items are no longer needed, put [RemovedMember(\"{former}\")] on the entity's class.";
 
     private static bool IsUndeclared(TypeRules type, string collection) =>
         !collection.StartsWith('$') && !type.Collections.Contains(collection)
@@ -132,6 +139,17 @@ internal sealed class StoredNames(EntityCaller caller, EntityTypes types)
     private static string LineOf(EntityType type) => string.Join(Separator, type.Rules.Collections.Prepend(type.Name));
 
     private bool IsListed(string type) => Array.Exists(_declared, line => line[0] == type);
+
+    /// <summary>Refuses the whole type, because entities without items would write under the new name.</summary>
+    private string? FindRenamedCollection(TypeRules type)
+    {
+        string[] listed = [.. _declared.Where(line => line[0] == type.Name).SelectMany(line => line.Skip(1))];
+        return Array.Find(listed, name => IsUndeclared(type, name)) is { } former
+            && type.Collections.FirstOrDefault(name => !name.StartsWith('$') && !listed.Contains(name)) is { } added
+            ? $"An earlier build has declared the collection '{former}' for '{type.Name}'. This one lacks it, "
+                + $"and adds '{added}'. {HowToKeep(former)}"
+            : null;
+    }
 
     private (string Former, string Present)? FindRenamed(TypeRules type, string[] stored)
     {
@@ -154,6 +172,14 @@ internal sealed class StoredNames(EntityCaller caller, EntityTypes types)
             Dictionary<string, string> refusals = unlisted is []
                 ? []
                 : await FindRefusalsAsync(via, unlisted).ConfigureAwait(false);
+            foreach (EntityType type in types.All)
+            {
+                if (FindRenamedCollection(type.Rules) is { } refusal)
+                {
+                    refusals[type.Name] = refusal;
+                }
+            }
+
             string[] all = [.. lines.Union(
                 types.All.Where(type => !refusals.ContainsKey(type.Name)).Select(LineOf), StringComparer.Ordinal)];
             if (all.Length == lines.Length || await TrySaveAsync(via, all, version).ConfigureAwait(false))

@@ -35,6 +35,8 @@ public sealed class RenameTests
         EntityClient renamedList = await DeployAsync(cluster, machines => machines.AddEntity<Renamed>("wallet"));
         await IsRefusedAsync(
             "[RemovedMember(\"lines\")]", () => renamedList.Get("wallet", "anna").AskAsync(new Enter()));
+        await IsRefusedAsync("'postings'", () => renamedList.Get("wallet", "without-items").AskAsync(new Enter()));
+        Assert.Contains("'postings'", (await cluster.RunAsync("health")).Output, StringComparison.Ordinal);
         await IsRefusedAsync("'lines'",
             async () => await renamedList.Get("wallet", "anna").ReadListAsync<int>("postings").ToListAsync());
 
@@ -128,6 +130,7 @@ public sealed class RenameTests
     }
 
     [RemovedMember("lines")]
+    [RemovedMember("notes")]
     public sealed class Replaced : Entity<Till>
     {
         private DurableList<int> Postings => ListOf<int>("postings");
