@@ -50,6 +50,20 @@ public sealed class HostedRestoreTests
     }
 
     [Fact]
+    public async Task A_node_does_not_start_empty_in_the_folder_of_a_restore()
+    {
+        await using HostCluster old =
+            await new HostCluster(Host.Standalone, nodes: 1) { Overrides = _ => Settings }.StartAsync();
+        var options = new ActorPhysicsOptions { DataDirectory = await UnpackedBackupAsync(old) };
+        using IHost service = new HostBuilder()
+            .ConfigureServices(services => services.AddAkka("shop", akka => akka.WithActorPhysics(options))).Build();
+
+        var refusal = await Assert.ThrowsAsync<PhysicsConfigurationException>(() => service.StartAsync());
+
+        Assert.Contains("Physics__RestoreFrom", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_settings_file_may_repeat_the_groups_but_not_change_them()
     {
         await using HostCluster old = await new HostCluster(Host.Standalone, nodes: 1) { Overrides = _ => Settings }.StartAsync();

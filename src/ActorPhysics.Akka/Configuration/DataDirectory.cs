@@ -60,6 +60,12 @@ internal static class DataDirectory
             CheckNewStore(system, path);
         }
 
+        if (NewStore.FindRestoreRefusal(folder, settings.Options.Cluster, $"Set Physics__RestoreFrom={folder}.")
+            is { } refusal)
+        {
+            throw new PhysicsConfigurationException(refusal);
+        }
+
         string parent = Path.GetDirectoryName(folder) ?? folder;
         if (Array.Find([folder, parent], File.Exists) is { } file)
         {

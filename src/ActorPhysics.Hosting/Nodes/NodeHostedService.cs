@@ -22,6 +22,7 @@ internal sealed class NodeHostedService(
         string folder = options.Node.DataDir;
         bool isNew = options.Journal.Kind != JournalKind.Memory && !DataFolder.Exists(folder);
         string? refusal = isNew ? NewStore.FindRefusal(folder, services, "actorphysics.node.data-dir = /data/node") : null;
+        refusal ??= isNew ? NewStore.FindRestoreRefusal(folder, options.Cluster, "Include its restore.conf.") : null;
         refusal ??= NewStore.FindArchiveRefusal(options.Archive, services, "actorphysics.archive.address = /mnt/backups");
         if (refusal is not null)
         {

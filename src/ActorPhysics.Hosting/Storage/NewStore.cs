@@ -41,6 +41,13 @@ internal static class NewStore
             + $"which depends on the current folder. {remedy}";
     }
 
+    /// <summary>Refuses an empty store in the folder into which a backup was unpacked.</summary>
+    /// <param name="remedy">What makes the node start from that backup.</param>
+    public static string? FindRestoreRefusal(string folder, ClusterSettings cluster, string remedy) =>
+        string.IsNullOrEmpty(cluster.RestoreFrom) && RestoreFolder.In(folder).IsPresent
+            ? $"{Path.GetFullPath(folder)} holds an unpacked backup, beside which the node would start empty. {remedy}"
+            : null;
+
     public static bool IsProduction(IServiceProvider? services) =>
         services?.GetService<IHostEnvironment>()?.IsProduction() == true;
 
