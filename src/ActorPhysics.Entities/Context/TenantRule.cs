@@ -28,6 +28,13 @@ internal sealed record TenantRule(bool IsDeclared, string? Name, char? Separator
         string tenant = TenantIn(values) ?? throw new RefusedException(
             $"'{type}/{id}' belongs to a tenant, and the call has none. Set it by RequestValues.Set(\"{Name}\", "
                 + $"tenant). {HowToShare}");
+        if (tenant.Contains(Separator!.Value, StringComparison.Ordinal))
+        {
+            throw new RefusedException(
+                $"The tenant '{tenant}' has a '{Separator}' in its name, which ends the tenant in an id. "
+                    + "Pass another separator to UseTenantValue.");
+        }
+
         if (OwnerOf(id) != tenant)
         {
             throw new RefusedException(
