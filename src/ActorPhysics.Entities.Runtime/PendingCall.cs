@@ -70,8 +70,7 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// Whether the outcome has changed nothing under an automatic key, so that a repeat runs the handler again.
     /// </summary>
     public bool LeavesKeyFree(Outcome outcome) =>
-        HasKey && AutomaticReceipts.LeavesKeyFree(Origin.Receipt.Span, outcome.Reply.Kind == ReplyKind.Refused)
-            && !outcome.HasEffect();
+        HasKey && AutomaticReceipts.LeavesKeyFree(Origin.Receipt.Span) && !outcome.HasEffect();
 
     /// <summary>Whether the machine must store the outcome. Otherwise a linearizable read confirms the state that it rests on.</summary>
     public bool MustStore(Outcome outcome) => IsDelivery

@@ -223,8 +223,9 @@ public sealed class EntityClient
         {
             if (keyed is null && scope is not null)
             {
-                return await scope.RunAsync(this, target: "", type: "",
-                    new KeyedTransaction<T>(this, body, cancellation)).ConfigureAwait(false);
+                var transaction = new KeyedTransaction<T>(this, body, cancellation);
+                return await scope.RunAsync(this, (run, use) => run.TransactAsync(use, transaction, cancellation))
+                    .ConfigureAwait(false);
             }
 
             await (scope?.PrepareAsync(this) ?? Task.CompletedTask).ConfigureAwait(false);

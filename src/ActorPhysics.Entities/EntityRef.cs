@@ -202,10 +202,13 @@ public sealed class EntityRef
                 _key, message, new Origin(), _entities.Timeout, cancellation, certificate);
         }
 
-        var call = new KeyedCall(
-            _entities, _key, message, RequestFingerprint.HashOf(message.Name, request), certificate, cancellation);
-        return new ValueTask<CallReply>(scope.RunAsync(_entities, ToString(), message.Name, call));
+        ByteString content = RequestFingerprint.HashOf(message.Name, request);
+        var call = new KeyedCall(_entities, _type, _key, message, content, certificate, cancellation);
+        return new ValueTask<CallReply>(CallInScopeAsync(scope, call, cancellation));
     }
+
+    private Task<CallReply> CallInScopeAsync(KeyScope scope, KeyedCall call, CancellationToken cancellation) =>
+        scope.RunAsync(_entities, (run, use) => run.CallAsync(use, call, cancellation));
 
     private async ValueTask<CallReply> CallUnderKeyAsync(
         Message message, RequestFingerprint fingerprint, CallCertificate? certificate, CancellationToken cancellation)

@@ -57,6 +57,18 @@ public sealed class EntityTransaction
     /// <summary>Whether a filter has turned one of its calls away. Read it after the attempt has ended.</summary>
     internal bool WasRefusedByFilter { get; private set; }
 
+    /// <summary>Whether one of its calls has changed something so far.</summary>
+    internal bool HasChanges
+    {
+        get
+        {
+            lock (_copies)
+            {
+                return _copies.Values.Any(copy => copy.Commit?.Outcomes.Count > 0);
+            }
+        }
+    }
+
     /// <summary>Returns a handle whose calls are part of this transaction.</summary>
     public EntityRef Get<TEntity>(string id)
         where TEntity : Entity => new(_entities, _entities.Types.Require(typeof(TEntity)), id, this);

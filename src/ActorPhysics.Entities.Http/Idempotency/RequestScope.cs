@@ -14,6 +14,7 @@ internal sealed class RequestScope : KeyScope
 {
     private readonly StringValues _header;
     private readonly string _target;
+    private readonly bool _isSafe;
     private readonly HashedBody? _body;
     private readonly RepeatableIds _ids;
     private readonly Lock _gate = new();
@@ -27,6 +28,7 @@ internal sealed class RequestScope : KeyScope
         HttpRequest request = http.Request;
         _header = header;
         _target = $"{request.Method} {request.PathBase}{request.Path}{request.QueryString}";
+        _isSafe = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
         _ids = RepeatableIds.Of(http);
         _findCaller = () => CallerIdentity.Of(http);
 
@@ -38,7 +40,8 @@ internal sealed class RequestScope : KeyScope
         }
     }
 
-    protected override bool IsOfRequest => true;
+    /// <summary>A client may send one key with all requests, and still expect a GET to show the present.</summary>
+    protected override bool KeepsAllReplies => !_isSafe;
 
     /// <summary>The middleware. It may stand in the pipeline several times.</summary>
     public static Task InvokeAsync(HttpContext http, RequestDelegate next) =>
@@ -59,7 +62,8 @@ internal sealed class RequestScope : KeyScope
 
         // Callers who may be the same share their slots, and differ in the fingerprint. So the second one is refused.
         ByteString request = Hash(_target, caller.Text, caller.UnknownClaims);
-        return ($"{RequestKey.Parse(_header)}\n{caller.Core}", request, _body?.Hash ?? ByteString.Empty);
+        string owner = $"{RequestKey.Parse(_header)}\n{caller.Core}";
+        return (_isSafe ? $"{owner}\n{_target}" : owner, request, _body?.Hash ?? ByteString.Empty);
     }
 
     private static async Task RunAsync(HttpContext http, StringValues header, RequestDelegate next)

@@ -25,7 +25,10 @@ internal sealed class EffectWatch
         }
     }
 
-    public static void Note(CallReply reply) => Note(reply is { Kind: ReplyKind.Done, IsRecorded: true, Failure: not OnlyRead });
+    /// <summary>Whether the call of a stored reply has changed something.</summary>
+    public static bool HasEffect(CallReply stored) => stored is { Kind: ReplyKind.Done, Failure: not OnlyRead };
+
+    public static void Note(CallReply reply) => Note(reply.IsRecorded && HasEffect(reply));
 
     public static void Note(bool mayHaveTakenEffect)
     {

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -22,7 +23,8 @@ internal class KeyScope : IDisposable
     private static readonly AsyncLocal<KeyScope?> Ambient = new();
 
     private readonly string _name;
-    private Dictionary<string, KeySlots>? _slots;
+    private readonly Turns _turns = new();
+    private Dictionary<(EntityCaller Cluster, string Name), KeyedRun>? _runs;
     private long _expiresAtMs = long.MaxValue;
 
     /// <summary>The scope lasts until the calling async method returns.</summary>
@@ -42,9 +44,10 @@ internal class KeyScope : IDisposable
     /// </summary>
     public ByteString Checkpoint { get; set; } = ByteString.Empty;
 
-    protected virtual bool IsOfRequest => false;
+    /// <summary>Whether a repeat also gets the first replies to the steps that have changed nothing.</summary>
+    protected virtual bool KeepsAllReplies => false;
 
-    private byte Kind => IsOfRequest ? AutomaticReceipts.OfRequest : AutomaticReceipts.OfWork;
+    private byte Kind => KeepsAllReplies ? AutomaticReceipts.OfRequest : AutomaticReceipts.OfWork;
 
     /// <summary>Begins the scope of an attempt at a call, unless the running code is in it already.</summary>
     public static KeyScope? OfCall(string idempotencyKey)
@@ -67,31 +70,29 @@ internal class KeyScope : IDisposable
     /// <summary>Runs before each call or transaction, also one with a key of its own.</summary>
     public virtual Task PrepareAsync(EntityClient entities) => Task.CompletedTask;
 
-    /// <summary>Runs a call or a transaction once, in all runs of this work together.</summary>
-    /// <param name="target">The entity's key, or empty for a transaction. Steps with one target run in order.</param>
-    /// <param name="type">Of the request; empty for a transaction.</param>
-    public Task<T> RunAsync<T>(EntityClient entities, string target, string type, KeyedStep<T> step)
+    /// <summary>Makes a call or a transaction once, in all runs of this work together.</summary>
+    public async Task<T> RunAsync<T>(EntityClient entities, Func<KeyedRun, KeyUse, Task<T>> step)
     {
         (string caller, ByteString request, ByteString body) = Identify();
         string checkpoint = Checkpoint.ToBase64();
-        KeySlots? slots;
-        lock (this)
-        {
-            _slots ??= new Dictionary<string, KeySlots>(StringComparer.Ordinal);
-            if (!_slots.TryGetValue(target, out slots))
-            {
-                _slots[target] = slots = new KeySlots();
-            }
-        }
+        Task<T> running;
 
-        return slots.RunAsync(NameSeriesAsync, new KeyUse { Request = request, Body = body }, step);
-
-        async ValueTask<string> NameSeriesAsync()
+        // The steps begin in the order in which the code has started them.
+        using (await _turns.TakeAsync().ConfigureAwait(false))
         {
             await PrepareAsync(entities).ConfigureAwait(false);
             string tenant = await entities.Rules.FindTenantAsync().ConfigureAwait(false) ?? "";
-            return $"{(char)Kind}{Base64Url.EncodeToString(Hash(_name, checkpoint, caller, tenant, type).Span)}";
+            string name = $"{(char)Kind}{Base64Url.EncodeToString(Hash(_name, checkpoint, caller, tenant).Span)}";
+            _runs ??= [];
+            if (!_runs.TryGetValue((entities.Caller, name), out KeyedRun? run))
+            {
+                _runs[(entities.Caller, name)] = run = new KeyedRun(entities, name);
+            }
+
+            running = step(run, new KeyUse { Request = request, Body = body });
         }
+
+        return await running.ConfigureAwait(false);
     }
 
     public virtual void Dispose() => Volatile.Write(ref _expiresAtMs, Environment.TickCount64 + AfterlifeMs);

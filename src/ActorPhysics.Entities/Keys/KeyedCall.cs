@@ -1,5 +1,7 @@
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Transactions;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -9,37 +11,58 @@ namespace ActorPhysics.Entities.Keys;
 /// <param name="content">The hash of its request.</param>
 internal sealed class KeyedCall(
     EntityClient entities,
+    EntityType type,
     ByteString key,
     Message message,
     ByteString content,
     CallCertificate? certificate,
-    CancellationToken cancellation) : KeyedStep<CallReply>
+    CancellationToken cancellation)
 {
-    public override async Task<Done?> TryRunAsync(ByteString slot, KeyUse use)
+    public ByteString Entity => key;
+
+    public ByteString Content => content;
+
+    public static bool HasReceipt(CallReply reply) =>
+        reply is { Kind: ReplyKind.Done or ReplyKind.Refused, IsRecorded: true, LeavesKeyFree: false }
+            && !FilterRefusals.IsOne(reply);
+
+    /// <summary>The reply to a repeat comes from the entity too, so that its filters see it.</summary>
+    public ValueTask<CallReply> SendAsync(ByteString receipt)
     {
-        use.Content = content;
-        CallReply reply = await SendAsync(slot, use.ToByteString()).ConfigureAwait(false);
-        return reply is { Kind: ReplyKind.Failed, Failure: (uint)EntityFailure.KeyReused } ? null : new Done(reply);
+        var origin = new Origin { Receipt = receipt, Fingerprint = content };
+        return entities.Caller.CallAsync(key, message, origin, entities.Timeout, cancellation, certificate);
     }
 
-    /// <summary>The reply comes from the entity, so that its filters see the repeat.</summary>
-    public override async Task<Done?> TryRepeatAsync(StoredStep earlier, KeyUse use) => earlier.Use.Content == content
-        ? new Done(await SendAsync(earlier.Slot, earlier.Receipt.Fingerprint).ConfigureAwait(false))
-        : null;
-
-    public override Task<CallReply> RunDisplacedAsync(ByteString slot) =>
-        throw Displaced(slot, $"call of {message.Name} on '{key.ToStringUtf8()}'");
-
-    public override Task<Receipt?> ReadAsync(ByteString slot) =>
-        entities.Caller.ReadReceiptAsync(key, slot, entities.Timeout, cancellation);
-
-    private async Task<CallReply> SendAsync(ByteString slot, ByteString fingerprint)
+    /// <summary>
+    /// Runs the handler in a transaction that commits no change. Returns null unless it has only read or refused.
+    /// </summary>
+    public async Task<CallReply?> TryReadAsync()
     {
-        var origin = new Origin { Receipt = slot, Fingerprint = fingerprint };
-        CallReply reply = await entities.Caller
-            .CallAsync(key, message, origin, entities.Timeout, cancellation, certificate).ConfigureAwait(false);
-        HasUsedSlot = reply is { Kind: ReplyKind.Done or ReplyKind.Refused, IsRecorded: true, LeavesKeyFree: false }
-            && !FilterRefusals.IsOne(reply);
-        return reply;
+        try
+        {
+            return certificate is null
+                ? await new TransactionRunner<CallReply>(entities, ReadAsync, key: null, cancellation).RunAsync()
+                    .ConfigureAwait(false)
+                : null;
+        }
+        catch (RefusedException refusal)
+        {
+            return Outcomes.ReplyOf(refusal);
+        }
+        catch (Exception fault) when (fault is EntityException or WouldChangeException)
+        {
+            return null;
+        }
+    }
+
+    public override string ToString() => $"its call of {message.Name} on '{key.ToStringUtf8()}'";
+
+    private async Task<CallReply> ReadAsync(EntityTransaction transaction)
+    {
+        CallReply reply = await transaction.CallAsync(type, key, message).ConfigureAwait(true);
+        return transaction.HasChanges ? throw new WouldChangeException() : reply;
     }
 }
+
+/// <summary>Ends a transaction that may only read.</summary>
+internal sealed class WouldChangeException : Exception;

@@ -16,43 +16,63 @@ namespace ActorPhysics.Entities.Keys;
 /// </summary>
 internal sealed class KeyedTransaction<T>(
     EntityClient entities, Func<EntityTransaction, Task<T>> body, CancellationToken cancellation)
-    : KeyedStep<T>, ITransactionKey
+    : ITransactionKey
 {
     private ByteString _slot = ByteString.Empty;
-
-    // Null while the transaction must not take effect.
-    private KeyUse? _use;
+    private KeyUse _use = new();
     private bool _isSlotTaken;
     private bool _offersReceipt;
-    private bool _hasOnlyRead;
 
-    /// <summary>A loop that polls may take more rounds in one run than in another.</summary>
-    public override bool TakesPlace => !_hasOnlyRead;
+    /// <summary>Whether it has stored or repeated a receipt, also if it has then thrown.</summary>
+    public bool HasReceipt { get; private set; }
 
-    public override async Task<Done?> TryRunAsync(ByteString slot, KeyUse use)
+    /// <summary>Returns null if another run has taken the slot.</summary>
+    public async Task<Done?> TryRunAsync(ByteString slot, KeyUse use)
     {
+        (_slot, _use, _isSlotTaken, _offersReceipt) = (slot, use, false, false);
         try
         {
-            return new Done(await RunAsync(slot, use).ConfigureAwait(false));
+            T result = await new TransactionRunner<T>(entities, body, this, cancellation).RunAsync()
+                .ConfigureAwait(false);
+            HasReceipt = _offersReceipt;
+            return new Done(result);
         }
         catch (EntityException) when (_isSlotTaken)
         {
             return null;
         }
+        catch (RefusedException)
+        {
+            HasReceipt = _offersReceipt;
+            throw;
+        }
     }
 
-    public override Task<T> RunDisplacedAsync(ByteString slot) => RunAsync(slot, use: null);
-
-    public override async Task<Done?> TryRepeatAsync(StoredStep earlier, KeyUse use)
+    /// <summary>Runs it without a receipt. Returns null, and commits nothing, if it would change something.</summary>
+    public async Task<Done?> TryReadAsync()
     {
-        CallReply stored = earlier.Receipt.Reply;
-        if (stored.IsErased)
+        try
         {
-            HasUsedSlot = earlier.Use.Place == use.Place;
-            return HasUsedSlot ? throw WithoutJournal(earlier.Use) : null;
+            var runner = new TransactionRunner<T>(entities, ReadAsync, key: null, cancellation);
+            return new Done(await runner.RunAsync().ConfigureAwait(false));
+        }
+        catch (WouldChangeException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the result that an earlier run has stored, or null if that was another transaction.</summary>
+    public async Task<Done?> TryRepeatAsync(StoredStep earlier)
+    {
+        if (earlier.Reply.IsErased)
+        {
+            // Nothing is left to compare with, so it counts as the same one.
+            HasReceipt = true;
+            throw WithoutJournal(earlier.Use);
         }
 
-        TransactionJournal notes = TransactionJournal.Parser.ParseFrom(stored.Json);
+        TransactionJournal notes = TransactionJournal.Parser.ParseFrom(earlier.Reply.Json);
         var journal = new CallJournal(notes);
         var runner = new TransactionRunner<T>(entities, body, key: null, cancellation);
         (T? result, ExceptionDispatchInfo? failure) = await runner.ReplayAsync(journal).ConfigureAwait(false);
@@ -62,20 +82,17 @@ internal sealed class KeyedTransaction<T>(
             return failure?.SourceException is RequestTimedOutException late ? throw late : null;
         }
 
-        HasUsedSlot = true;
+        HasReceipt = true;
         if (earlier.Use.IsRefused)
         {
             throw new RefusedException(notes.Refusal);
         }
 
-        EffectWatch.Note(mayHaveTakenEffect: true);
+        EffectWatch.Note(earlier.Use.HasEffect);
         return failure is null
             ? new Done(result!)
             : throw new Outcomes.UnreadableReplyException(failure.SourceException);
     }
-
-    public override Task<Receipt?> ReadAsync(ByteString slot) =>
-        entities.Caller.ReadReceiptAsync(TransactionResults.KeyOf(slot), slot, entities.Timeout, cancellation);
 
     public CallJournal NewJournal() => new(earlier: null);
 
@@ -98,22 +115,21 @@ internal sealed class KeyedTransaction<T>(
         EntityTransaction attempt, EntityCopy[] seen, Exception? failure, Func<ByteString> result)
     {
         bool hasChanges = Array.Exists(seen, copy => copy.Commit!.Outcomes.Count > 0);
-        if (hasChanges && _use is null)
-        {
-            throw Displaced(_slot, "transaction");
-        }
-
-        bool keepsRefusal = failure is RefusedException && _use is not null && !attempt.WasRefusedByFilter
-            && !AutomaticReceipts.LeavesKeyFree(_slot.Span, isRefused: true);
-        _offersReceipt = hasChanges || keepsRefusal;
+        bool hasReply = failure is null || (failure is RefusedException && !attempt.WasRefusedByFilter);
+        _offersReceipt = hasChanges || (hasReply && !AutomaticReceipts.LeavesKeyFree(_slot.Span));
 
         // A failure is not stored, but its step still conflicts with a receipt that another run has stored meanwhile.
         var outcome =
             new Outcome { Origin = new Origin { Receipt = _slot }, Reply = new CallReply { Kind = ReplyKind.Failed } };
         if (_offersReceipt)
         {
-            outcome.Origin.Fingerprint =
-                new KeyUse(_use) { Content = attempt.Journal!.Content, IsRefused = keepsRefusal }.ToByteString();
+            var use = new KeyUse(_use)
+            {
+                Content = attempt.Journal!.Content,
+                IsRefused = failure is not null,
+                HasEffect = hasChanges,
+            };
+            outcome.Origin.Fingerprint = use.ToByteString();
             outcome.Reply = ReplyOf(attempt.Journal, failure);
             if (TransactionResults.HasData(outcome.Reply))
             {
@@ -142,24 +158,11 @@ internal sealed class KeyedTransaction<T>(
             new EntityException(
                 EntityFailure.IncompatibleState, "Its replies have been erased, or were too large to keep."));
 
-    private async Task<T> RunAsync(ByteString slot, KeyUse? use)
+    private async Task<T> ReadAsync(EntityTransaction transaction)
     {
-        _slot = slot;
-        _use = use;
-        _isSlotTaken = false;
-        _offersReceipt = false;
-        try
-        {
-            T result = await new TransactionRunner<T>(entities, body, this, cancellation).RunAsync()
-                .ConfigureAwait(false);
-            HasUsedSlot = _offersReceipt;
-            _hasOnlyRead = !_offersReceipt;
-            return result;
-        }
-        catch (RefusedException)
-        {
-            HasUsedSlot = _offersReceipt;
-            throw;
-        }
+        T result = await body(transaction).ConfigureAwait(true);
+        return transaction.HasChanges ? throw new WouldChangeException() : result;
     }
+
+    internal sealed record Done(T Result);
 }

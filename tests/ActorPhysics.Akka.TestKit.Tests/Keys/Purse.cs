@@ -6,6 +6,8 @@ public sealed record Add(long Cents) : IRequest<long>;
 
 public sealed record Put(long Cents);
 
+public sealed record TryTake(long Cents) : IRequest<bool>;
+
 public sealed record Peek : IRequest<long>;
 
 public sealed record Wipe;
@@ -27,6 +29,8 @@ public sealed class Purse : Entity<PurseState>
         State.Cents + add.Cents < 0 ? throw new RefusedException("Too little.") : State.Cents += add.Cents;
 
     public void Handle(Put put) => State.Cents += put.Cents;
+
+    public bool Handle(TryTake take) => State.Cents >= take.Cents && (State.Cents -= take.Cents) >= 0;
 
     public long Handle(Peek _) => State.Cents;
 

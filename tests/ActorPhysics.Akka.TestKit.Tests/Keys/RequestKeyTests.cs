@@ -91,17 +91,91 @@ public sealed class RequestKeyTests
         Assert.Equal(100, await service.Entities.CentsAsync("a"));
     }
 
-    [Fact]
-    public async Task A_read_under_a_key_sees_the_present_state()
+    [Theory]
+    [InlineData("POST", "200 0")]
+    [InlineData("GET", "200 2")]
+    public async Task A_read_under_a_key_gets_its_first_reply_except_in_a_GET(string method, string second)
     {
         await using WebService service = await StartAsync(true, async (EntityClient entities) =>
             await entities.Get<Purse>("a").AskAsync(new Peek())
                 + await entities.TransactAsync(each => each.Get<Purse>("a").AskAsync(new Peek())));
 
-        Assert.Equal("200 0", await PostAsync(service, "k"));
+        Assert.Equal("200 0", await PostAsync(service, "k", method: method));
         await service.Entities.AddAsync("a", 1);
 
-        Assert.Equal("200 2", await PostAsync(service, "k"));
+        Assert.Equal(second, await PostAsync(service, "k", method: method));
+    }
+
+    [Fact]
+    public async Task A_repeat_takes_the_branch_of_the_first_request()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+            await entities.Get<Purse>("gift").AskAsync(new TryTake(10)) ? -1 : await entities.AddAsync("main", -10));
+        await service.Entities.AddAsync("main", 100);
+
+        Assert.Equal("200 90", await PostAsync(service, "k"));
+        await service.Entities.AddAsync("gift", 100);
+
+        Assert.Equal("200 90", await PostAsync(service, "k"));
+        Assert.Equal(100, await service.Entities.CentsAsync("gift"));
+    }
+
+    [Fact]
+    public async Task Another_request_under_the_key_is_refused_at_any_entity()
+    {
+        await using WebService service =
+            await StartAsync(true, (string to, EntityClient entities) => entities.AddAsync(to, 10));
+
+        Assert.Equal("200 10", await PostAsync(service, "k", "?to=a"));
+        Assert.StartsWith("422", await PostAsync(service, "k", "?to=b"), StringComparison.Ordinal);
+        Assert.Equal(0, await service.Entities.CentsAsync("b"));
+    }
+
+    [Fact]
+    public async Task A_repeat_that_picks_another_entity_from_the_present_states_is_refused()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+            await entities.AddAsync(await entities.CentsAsync("a") == 0 ? "a" : "b", 10));
+
+        Assert.Equal("200 10", await PostAsync(service, "k"));
+        Assert.StartsWith("422", await PostAsync(service, "k"), StringComparison.Ordinal);
+        Assert.Equal(0, await service.Entities.CentsAsync("b"));
+    }
+
+    [Fact]
+    public async Task A_repeat_does_not_finish_what_the_first_request_has_undone()
+    {
+        int runs = 0;
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        {
+            await entities.AddAsync("payer", -10);
+            return await (++runs == 1 ? entities.AddAsync("payer", 10) : entities.AddAsync("shop", 10));
+        });
+        await service.Entities.AddAsync("payer", 100);
+
+        Assert.Equal("200 100", await PostAsync(service, "k"));
+        Assert.StartsWith("422", await PostAsync(service, "k"), StringComparison.Ordinal);
+        Assert.Equal(0, await service.Entities.CentsAsync("shop"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_repeat_whose_parallel_branches_begin_in_another_order_makes_the_rest(bool areTransactions)
+    {
+        int runs = 0;
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        {
+            int[] amounts = ++runs == 1 ? [1, 10] : [.. Enumerable.Repeat(100, 70), 10, 1];
+            await Task.WhenAll(amounts.Select(cents => areTransactions
+                ? entities.TransactAsync(each => each.Get<Purse>("a").AskAsync(new Add(cents)))
+                : entities.AddAsync("a", cents)));
+            return await entities.CentsAsync("a");
+        });
+
+        Assert.Equal("200 11", await PostAsync(service, "k"));
+        Assert.Equal("200 7011", await PostAsync(service, "k"));
+        Assert.Equal("200 7011", await PostAsync(service, "k"));
     }
 
     [Fact]
@@ -198,13 +272,14 @@ public sealed class RequestKeyTests
                 http.User = new ClaimsPrincipal(new ClaimsIdentity(claims, claims is [] ? null : "test"));
                 return next(http);
             });
-            app.MapPost("/", endpoint);
+            app.Map("/", endpoint);
         });
 
     private static async Task<string> PostAsync(
-        WebService service, string? key, string query = "", string body = "{}", string claims = "")
+        WebService service, string? key, string query = "", string body = "{}", string claims = "",
+        string method = "POST")
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"/{query}");
+        using var request = new HttpRequestMessage(new HttpMethod(method), $"/{query}");
         request.Content = new StringContent(body, null, "application/json");
         request.Headers.Add("Claims", claims);
         if (key is not null)

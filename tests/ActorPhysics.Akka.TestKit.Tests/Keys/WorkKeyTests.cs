@@ -69,18 +69,59 @@ public sealed class WorkKeyTests
     }
 
     [Fact]
-    public async Task A_call_of_another_type_or_without_automatic_keys_takes_effect_in_a_retry()
+    public async Task A_call_without_automatic_keys_takes_effect_in_each_retry()
     {
         await using WebService service = await StartAsync(false, async (entities, attempt) =>
         {
-            await (attempt == 1 ? entities.AddAsync("a", 1) : entities.Get<Purse>("a").AskAsync(new Put(10)));
+            await entities.AddAsync("a", 1);
             await entities.WithoutAutomaticKeys().AddAsync("a", 100);
             FailBefore(2, attempt);
         });
 
         await RetryAsync(service, times: 1, RetryPause);
 
-        Assert.Equal(211, await service.Entities.CentsAsync("a"));
+        Assert.Equal(201, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task A_retry_reads_the_present_state_and_cannot_pay_from_a_second_entity()
+    {
+        List<long> seen = [];
+        await using WebService service = await StartAsync(false, async (entities, attempt) =>
+        {
+            seen.Add(await entities.Get<Purse>("gift").AskAsync(new Peek()));
+            if (!await entities.Get<Purse>("gift").AskAsync(new TryTake(10)))
+            {
+                await entities.Get<Purse>("main").AskAsync(new Put(-10));
+            }
+
+            await entities.WithoutAutomaticKeys().AddAsync("gift", 50);
+            FailBefore(2, attempt);
+        });
+
+        List<WorkFailure> failures = await RetryAsync(service, times: 1, RetryPause);
+
+        Assert.Equal([0, 50], seen);
+        Assert.Contains("'purse/main'", failures[^1].Exception!.Message, StringComparison.Ordinal);
+        Assert.Equal(50, await service.Entities.CentsAsync("gift"));
+    }
+
+    [Fact]
+    public async Task A_retry_may_leave_out_a_call_that_has_changed_nothing_and_make_it_later()
+    {
+        await using WebService service = await StartAsync(false, async (entities, attempt) =>
+        {
+            if (attempt > 1)
+            {
+                await entities.AddAsync("a", 100);
+            }
+
+            await entities.Get<Purse>("a").AskAsync(new TryTake(10));
+            FailBefore(3, attempt);
+        });
+
+        Assert.Equal(2, (await RetryAsync(service, times: 2, RetryPause)).Count);
+        Assert.Equal(90, await service.Entities.CentsAsync("a"));
     }
 
     [Fact]

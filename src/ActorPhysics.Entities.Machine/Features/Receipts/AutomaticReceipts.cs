@@ -22,11 +22,10 @@ internal static class AutomaticReceipts
             : Receipts.KeyLifetimeMs;
 
     /// <summary>
-    /// Whether a call that has changed nothing runs again in a repeat. An HTTP client gets its first refusal again,
+    /// Whether a step that has changed nothing runs again in a repeat. An HTTP client must get its first answer again,
     /// whereas background work is repeated in order to get another reply.
     /// </summary>
-    public static bool LeavesKeyFree(ReadOnlySpan<byte> receipt, bool isRefused) =>
-        receipt is [OfWork, ..] || (receipt is [OfRequest, ..] && !isRefused);
+    public static bool LeavesKeyFree(ReadOnlySpan<byte> receipt) => receipt is [OfWork, ..];
 
     private static bool IsOfWork(ReadOnlySpan<byte> receipt) =>
         receipt is [OfWork, ..] || (receipt is [(byte)'t', .. var link, OfWork] && link.Length == sizeof(ulong));

@@ -1,0 +1,371 @@
+using System.Buffers.Text;
+using System.Globalization;
+using ActorPhysics.Entities.Machine;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Keys;
+
+/// <summary>
+/// Makes the calls and transactions of one run under one key. Invariant: a run makes a new change only once it has
+/// repeated every change of the other runs. Thread-safe. See docs/design/automatic-keys.md.
+/// </summary>
+/// <param name="name">Begins with a kind of <see cref="AutomaticReceipts"/>.</param>
+internal sealed class KeyedRun(EntityClient entities, string name)
+{
+    private const int MaxCallsPerEntry = 64;
+
+    // How long a new change waits for the parallel branches of its run, which may repeat the missing changes.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    private readonly StepLog _log = new(entities, name);
+    private readonly Turns _logTurns = new();
+
+    // Only the holder of the log's turn uses this. It has the receipts of the calls that this run has announced.
+    private readonly HashSet<ByteString> _announced = [];
+
+    // The lock guards the rest.
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ByteString, Turns> _entityTurns = [];
+    private readonly Dictionary<ByteString, StoredStep> _storedCalls = [];
+    private readonly List<StoredStep> _unrepeated = [];
+    private readonly Queue<AnnouncedCall> _toAnnounce = [];
+    private readonly HashSet<ByteString> _begun = [];
+    private readonly Dictionary<(ByteString Entity, ByteString Content), EqualCalls> _equalCalls = [];
+    private TaskCompletionSource _nextRepeat = new();
+    private bool _hasWaitedInVain;
+
+    public async Task<CallReply> CallAsync(KeyUse use, KeyedCall call, CancellationToken cancellation)
+    {
+        (AnnouncedCall named, int number) = Begin(call);
+        using Turns.Turn turn = await TurnsOf(call.Entity).TakeAsync().ConfigureAwait(false);
+        bool hasReceipt = false;
+        try
+        {
+            while (true)
+            {
+                if (await AdmitAsync(use, call, named, cancellation).ConfigureAwait(false) is { } read)
+                {
+                    return read;
+                }
+
+                CallReply reply = await call.SendAsync(named.Receipt).ConfigureAwait(false);
+                if (reply is not { Kind: ReplyKind.Failed, Failure: (uint)EntityFailure.KeyReused }
+                    || !StepLog.IsClosed(await _log.ReadAsync(named, cancellation).ConfigureAwait(false)))
+                {
+                    hasReceipt = KeyedCall.HasReceipt(reply);
+                    return reply;
+                }
+
+                (named, number) = Begin(call);
+            }
+        }
+        finally
+        {
+            if (!hasReceipt)
+            {
+                Free(call, number);
+            }
+        }
+    }
+
+    public async Task<T> TransactAsync<T>(KeyUse use, KeyedTransaction<T> transaction, CancellationToken cancellation)
+    {
+        HashSet<StoredStep> tried = [];
+        while (true)
+        {
+            using (await _logTurns.TakeAsync().ConfigureAwait(false))
+            {
+                foreach (StoredStep earlier in Unrepeated(each => each.Call is null && tried.Add(each)))
+                {
+                    if (await TryRepeatAsync(use, transaction, earlier).ConfigureAwait(false) is { } repeated)
+                    {
+                        return repeated.Result;
+                    }
+                }
+
+                RequireSameRequest(use, Unrepeated(static _ => true));
+                if (!MayMissChanges())
+                {
+                    if (await TryRunAsync(use, transaction).ConfigureAwait(false) is { } done)
+                    {
+                        return done.Result;
+                    }
+
+                    await ReadOnAsync(cancellation).ConfigureAwait(false);
+                    continue;
+                }
+            }
+
+            if (await transaction.TryReadAsync().ConfigureAwait(false) is { } read)
+            {
+                return read.Result;
+            }
+
+            await RequireAllRepeatedAsync("a transaction", cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// An endpoint may make a call before it has read the body in one run, and after that in another.
+    /// </summary>
+    private static void RequireSameRequest(KeyUse use, StoredStep[] steps)
+    {
+        if (!Array.TrueForAll(steps, each => each.Use.Request == use.Request
+            && (each.Use.Body == use.Body || each.Use.Body.IsEmpty || use.Body.IsEmpty)))
+        {
+            throw new EntityException(EntityFailure.KeyReused, "The Idempotency-Key was used for another request.");
+        }
+    }
+
+    /// <summary>Names a call's receipt by its content, and by the equal calls before it.</summary>
+    private (AnnouncedCall Named, int Number) Begin(KeyedCall call)
+    {
+        AnnouncedCall named;
+        int number;
+        StoredStep? earlier;
+        lock (_gate)
+        {
+            (ByteString, ByteString) kind = (call.Entity, call.Content);
+            number = (_equalCalls.GetValueOrDefault(kind) ?? (_equalCalls[kind] = new EqualCalls())).TakeNumber();
+            ByteString hash = KeyScope.Hash(
+                name, call.Entity.ToBase64(), call.Content.ToBase64(), number.ToString(CultureInfo.InvariantCulture));
+            var receipt = ByteString.CopyFromUtf8($"{name[0]}{Base64Url.EncodeToString(hash.Span)}");
+            named = new AnnouncedCall { Entity = call.Entity, Receipt = receipt };
+            earlier = _storedCalls.GetValueOrDefault(receipt);
+            if (_begun.Add(receipt))
+            {
+                _toAnnounce.Enqueue(named);
+            }
+        }
+
+        NoteRepeat(earlier);
+        return (named, number);
+    }
+
+    /// <summary>The next equal call takes the name over, so a retry within the run counts once too.</summary>
+    private void Free(KeyedCall call, int number)
+    {
+        lock (_gate)
+        {
+            _equalCalls[(call.Entity, call.Content)].Free.Add(number);
+        }
+    }
+
+    /// <summary>Returns null once the call may be sent, or the reply of a call that only reads.</summary>
+    private async Task<CallReply?> AdmitAsync(
+        KeyUse use, KeyedCall call, AnnouncedCall named, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            StoredStep? earlier;
+            using (await _logTurns.TakeAsync().ConfigureAwait(false))
+            {
+                if (_announced.Contains(named.Receipt))
+                {
+                    return null;
+                }
+
+                lock (_gate)
+                {
+                    earlier = _storedCalls.GetValueOrDefault(named.Receipt);
+                }
+
+                RequireSameRequest(use, earlier is null ? Unrepeated(static _ => true) : [earlier]);
+                if (!MayMissChanges())
+                {
+                    if (earlier is not null)
+                    {
+                        return null;
+                    }
+
+                    await AnnounceAsync(use, cancellation).ConfigureAwait(false);
+                    continue;
+                }
+            }
+
+            if (earlier is not null && await _log.ReadAsync(named, cancellation).ConfigureAwait(false) is not null)
+            {
+                return null;
+            }
+
+            if (await call.TryReadAsync().ConfigureAwait(false) is { } read)
+            {
+                return read;
+            }
+
+            await RequireAllRepeatedAsync(call.ToString(), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The calls that wait share an entry. If another run is ahead, this reads its steps instead.</summary>
+    private async Task AnnounceAsync(KeyUse use, CancellationToken cancellation)
+    {
+        var entry = new KeyUse(use);
+        lock (_gate)
+        {
+            while (_toAnnounce.TryPeek(out AnnouncedCall? first) && !IsNew(first))
+            {
+                _toAnnounce.Dequeue();
+            }
+
+            entry.Calls.AddRange(_toAnnounce.Where(IsNew).Take(MaxCallsPerEntry));
+        }
+
+        if (await _log.TryAppendAsync(entry, cancellation).ConfigureAwait(false))
+        {
+            _announced.UnionWith(entry.Calls.Select(each => each.Receipt));
+        }
+        else
+        {
+            await ReadOnAsync(cancellation).ConfigureAwait(false);
+        }
+
+        bool IsNew(AnnouncedCall call) => !_announced.Contains(call.Receipt) && !_storedCalls.ContainsKey(call.Receipt);
+    }
+
+    private async Task ReadOnAsync(CancellationToken cancellation)
+    {
+        await foreach (StoredStep step in _log.ReadOnAsync(cancellation).ConfigureAwait(false))
+        {
+            lock (_gate)
+            {
+                if (step.Call is not { Receipt: var receipt }
+                    || (_storedCalls.TryAdd(receipt, step) && !_begun.Contains(receipt)))
+                {
+                    _unrepeated.Add(step);
+                }
+            }
+        }
+    }
+
+    private async Task<KeyedTransaction<T>.Done?> TryRunAsync<T>(KeyUse use, KeyedTransaction<T> transaction)
+    {
+        try
+        {
+            return await transaction.TryRunAsync(_log.NextSlot, use).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (transaction.HasReceipt)
+            {
+                _log.Advance();
+            }
+        }
+    }
+
+    private async Task<KeyedTransaction<T>.Done?> TryRepeatAsync<T>(
+        KeyUse use, KeyedTransaction<T> transaction, StoredStep earlier)
+    {
+        RequireSameRequest(use, [earlier]);
+        try
+        {
+            return await transaction.TryRepeatAsync(earlier).ConfigureAwait(false);
+        }
+        finally
+        {
+            NoteRepeat(transaction.HasReceipt ? earlier : null);
+        }
+    }
+
+    /// <summary>Returns once no change of another run is missing from this one.</summary>
+    /// <exception cref="EntityException">This run has taken another way.</exception>
+    private async Task RequireAllRepeatedAsync(string change, CancellationToken cancellation)
+    {
+        foreach (StoredStep step in Unrepeated(static each => each.HasEffect is null))
+        {
+            step.HasEffect = await _log.SettleAsync(step.Call!, cancellation).ConfigureAwait(false);
+        }
+
+        while (true)
+        {
+            Task repeat;
+            lock (_gate)
+            {
+                if (_unrepeated.Find(static each => each.HasEffect == true) is not { } missing)
+                {
+                    return;
+                }
+
+                repeat = _hasWaitedInVain ? throw Diverged(change, missing) : _nextRepeat.Task;
+            }
+
+            Task delay = entities.Caller.Runtime.DelayAsync(Patience, entities.Caller.Clock, cancellation);
+            await (await Task.WhenAny(repeat, delay).ConfigureAwait(false)).ConfigureAwait(false);
+            lock (_gate)
+            {
+                _hasWaitedInVain = repeat == _nextRepeat.Task;
+            }
+        }
+    }
+
+    private EntityException Diverged(string change, StoredStep missing)
+    {
+        string earlier = missing.Call is { } call
+            ? $"has changed '{call.Entity.ToStringUtf8()}'"
+            : "has committed a transaction";
+        return new EntityException(
+            EntityFailure.KeyReused,
+            name[0] == AutomaticReceipts.OfRequest
+                ? "An earlier request with this Idempotency-Key has taken effect, and this one would do something else."
+                : $"An earlier run of this work {earlier}. This run has not repeated that, so {change} is refused. "
+                    + "Make the same changes in each run, without the current time or a new Guid. "
+                    + "If the work checks for itself what is left to do, use entities.WithoutAutomaticKeys().");
+    }
+
+    private void NoteRepeat(StoredStep? step)
+    {
+        TaskCompletionSource waiting;
+        lock (_gate)
+        {
+            if (step is null || !_unrepeated.Remove(step))
+            {
+                return;
+            }
+
+            (waiting, _nextRepeat, _hasWaitedInVain) = (_nextRepeat, new TaskCompletionSource(), false);
+        }
+
+        waiting.SetResult();
+    }
+
+    private bool MayMissChanges()
+    {
+        lock (_gate)
+        {
+            return _unrepeated.Exists(static each => each.HasEffect != false);
+        }
+    }
+
+    private StoredStep[] Unrepeated(Predicate<StoredStep> match)
+    {
+        lock (_gate)
+        {
+            return [.. _unrepeated.FindAll(match)];
+        }
+    }
+
+    private Turns TurnsOf(ByteString entity)
+    {
+        lock (_gate)
+        {
+            return _entityTurns.GetValueOrDefault(entity) ?? (_entityTurns[entity] = new Turns());
+        }
+    }
+
+    /// <summary>Numbers the calls of a run that send the same request to the same entity.</summary>
+    private sealed class EqualCalls
+    {
+        private int _count;
+
+        /// <summary>The numbers of calls that have ended without a receipt.</summary>
+        public SortedSet<int> Free { get; } = [];
+
+        public int TakeNumber()
+        {
+            int number = Free.Count > 0 ? Free.Min : _count++;
+            Free.Remove(number);
+            return number;
+        }
+    }
+}
