@@ -10,6 +10,9 @@ public sealed record Own(string? Owner, string[] Tags);
 public sealed record Plan(DayOfWeek[] OpenOn, DayOfWeek? Payday = DayOfWeek.Friday);
 public sealed record Pass(string To, string[] Texts);
 public sealed record Remind(string Name, int AfterMs, int? PeriodMs = null);
+
+// A timer of 100 ms misses periods on a busy machine, and their record would stay in the shared cluster.
+[MaySkipPeriods]
 public sealed record Ring(string Name, DateTimeOffset NotBefore);
 public sealed record Forget(string Name);
 public sealed record Expire(int AfterMs);
