@@ -32,11 +32,9 @@ internal sealed class StoredNames(EntityCaller caller, EntityTypes types)
     /// </summary>
     public Func<Func<EntityCaller, Task<bool>>, Task> Run { get; set; } = check => check(caller);
 
-    /// <summary>What keeps the node from being ready. A check that has failed begins again.</summary>
+    /// <summary>What keeps the node from being ready. It begins the check if need be.</summary>
     public IEnumerable<string> FindProblems() =>
-        Volatile.Read(ref _check) is null || Check().IsCompletedSuccessfully
-            ? _refusals.Values
-            : [NotCheckedInTime().Message];
+        Check().IsCompletedSuccessfully ? _refusals.Values : [NotCheckedInTime().Message];
 
     public static RequestTimedOutException NotCheckedInTime() =>
         new("The node has yet to compare its entity types with the stored ones, for which all shards must answer.");
