@@ -18,7 +18,8 @@ internal sealed class RecoveryStarts(Settings settings)
     /// <param name="sender">Of a <see cref="LoadSnapshot"/>. A recovering actor does nothing else until that is answered.</param>
     /// <returns>Null unless this starts the sender's recovery.</returns>
     public Eventsourced? Find(IActorRef sender) =>
-        sender is ActorRefWithCell { Underlying: ActorCell cell } && _actorOfCell.GetValue(cell) is Eventsourced { IsRecovering: true } actor && _started.TryAdd(actor, sender) ? actor : null;
+        CellOf(sender) is ActorCell cell && _actorOfCell.GetValue(cell) is Eventsourced { IsRecovering: true } actor
+            && _started.TryAdd(actor, sender) ? actor : null;
 
     /// <summary>The journal's id alone decides, so that nobody fences a writer by forgetting a second id for the snapshot store.</summary>
     public bool IsReadOnly(Eventsourced actor)
@@ -32,4 +33,8 @@ internal sealed class RecoveryStarts(Settings settings)
 
         return isReadOnly;
     }
+
+    /// <summary>A top-level actor can run before its cell has become the underlying one.</summary>
+    private static ICell? CellOf(IActorRef actor) =>
+        actor is RepointableActorRef top ? top.Lookup : (actor as ActorRefWithCell)?.Underlying;
 }
