@@ -58,9 +58,9 @@ public sealed class SkippedPeriodTests
         await cluster.UntilEntitiesAreCurrentAsync();
 
         Assert.StartsWith("1 entities confirmed", await cluster.SucceedsAsync("entities", "confirm", "meter", "a"), StringComparison.Ordinal);
-        await cluster.SucceedsAsync("outbox", "requeue", "--reason", "meter/a ", "--force");
+        await cluster.SucceedsAsync("outbox", "requeue", "--destination", "cards", "--reason", "meter/a ", "--force");
         await UntilPaidAsync(cluster, "a", 4);
-        await cluster.SucceedsAsync("outbox", "requeue", "--reason", "meter/ab ", "--force");
+        await cluster.SucceedsAsync("outbox", "requeue", "--destination", "cards", "--reason", "meter/ab ", "--force");
         await UntilPaidAsync(cluster, "ab", 1);
         await UntilHeldAsync(cluster, "ab");
 
