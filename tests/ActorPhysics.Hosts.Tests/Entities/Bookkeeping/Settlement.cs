@@ -22,14 +22,7 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
         }
 
         await inspector.UntilAtRestAsync(DecideHeldAsync);
-        foreach (DeadLetter letter in (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures))
-        {
-            // What a customer is sent may come in any order. No other letter may have been overtaken.
-            bool isForCustomer = letter.Reason.StartsWith("customer/", StringComparison.Ordinal);
-            string[] force = isForCustomer && letter.Reason.Contains("overtaken", StringComparison.Ordinal) ? ["--force"] : [];
-            await site.Cluster.SucceedsAsync(["outbox", "requeue", letter.Id, .. force]);
-        }
-
+        await RequeueAsync([.. (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures)]);
         await inspector.UntilAtRestAsync(DecideHeldAsync);
         foreach (string customer in unfinished)
         {
@@ -44,6 +37,23 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
 
         await inspector.UntilAtRestAsync(DecideHeldAsync);
         Assert.Empty(await ReadDeadLettersAsync());
+    }
+
+    /// <summary>Letters keep their order only if they are requeued together.</summary>
+    private async Task RequeueAsync(DeadLetter[] letters)
+    {
+        string[] ids = [.. letters.Select(letter => letter.Id)];
+        if (ids is [] || (await site.Cluster.RunAsync(["outbox", "requeue", .. ids])).ExitCode == 0)
+        {
+            return;
+        }
+
+        foreach (DeadLetter letter in (await ReadDeadLettersAsync()).IntersectBy(ids, letter => letter.Id))
+        {
+            // What a customer is sent may come in any order. No other letter may have been overtaken.
+            Assert.Matches("^customer/.*overtaken", letter.Reason);
+            await site.Cluster.SucceedsAsync("outbox", "requeue", letter.Id, "--force");
+        }
     }
 
     /// <summary>
