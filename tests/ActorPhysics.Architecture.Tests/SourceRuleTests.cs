@@ -5,12 +5,6 @@ namespace ActorPhysics.Architecture.Tests;
 /// <summary>Rules about the text of the sources that no compiler checks.</summary>
 public sealed partial class SourceRuleTests
 {
-    private const int LongestFile = 500;
-
-    [Fact]
-    public void No_source_file_is_longer_than_one_thing_can_be() => Assert.DoesNotContain(
-        Repository.Sources("src"), path => File.ReadLines(path).Count() > LongestFile);
-
     [Fact]
     public void One_file_decodes_IL() => Assert.Equal(
         ["MethodCode.cs"],

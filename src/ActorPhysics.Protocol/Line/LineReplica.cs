@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -26,7 +27,7 @@ namespace ActorPhysics.Protocol.Line;
 /// nothing but append effects. A refused input changes nothing.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class LineReplica : IRoleSwitch
+public sealed class LineReplica : IRoleSwitch
 {
     private readonly ReplicaState _state;
     private readonly Applier _applier;
@@ -492,5 +493,209 @@ public sealed partial class LineReplica : IRoleSwitch
         {
             _role.OnRead(read);
         }
+    }
+
+    /// <summary>The journal can give back the records through this one.</summary>
+    internal RecordNumber DurableRecord => _state.Journal.Durable;
+
+    /// <summary>Adds the next entry that each reader needs. A reader waits at an evicted entry until the host has loaded it.</summary>
+    internal void AddReadPositions(List<LogIndex> positions)
+    {
+        positions.Add(_state.Boundaries.Applied.Next);
+        IReadOnlyList<PeerProgress> peers = (_role as LeaderRole)?.Peers ?? [];
+        for (int i = 0; i < peers.Count; i++)
+        {
+            if (peers[i] is { Connected: true, Mode: not ReplicationMode.Snapshot } peer)
+            {
+                positions.Add(peer.Next);
+            }
+        }
+    }
+
+    private void OnApplied(LogIndex through)
+    {
+        LogIndex from = _state.Boundaries.Applied;
+        _applier.OnApplied(through);
+        _retainer.OnApplied(from, through);
+    }
+
+    /// <inheritdoc cref="Role.Assignment"/>
+    internal Assignment? Assignment => _role?.Assignment;
+
+    /// <summary>Whether it is a primary that waits for no change of its in-sync set.</summary>
+    internal bool IsSettledPrimary => _role is LeaderRole { IsSettledPrimary: true };
+
+    /// <inheritdoc cref="Role.Obstacle"/>
+    internal string? Obstacle => _role?.Obstacle;
+
+    /// <inheritdoc cref="CandidacyChanged"/>
+    internal bool StandsLast => _state.StandsLast;
+
+    private bool IsAssigned => _state.Configuration.Quorums.IsAssigned;
+
+    /// <inheritdoc/>
+    public void Follow(LeaderEpoch epoch, ReplicaId leader, string reason)
+    {
+        if (epoch > _state.Epoch)
+        {
+            _state.Promise(epoch, ReplicaId.None);
+        }
+
+        if (_state.Leader == _state.Self && leader.IsNone)
+        {
+            // A leader that stepped down in its own epoch: nobody leads it any more.
+            _state.Leader = ReplicaId.None;
+        }
+
+        _state.Leader = leader.IsNone ? _state.Leader : leader;
+        if (_receiver?.Epoch != _state.Epoch)
+        {
+            // Within an epoch what is known to match stays known, whatever the replica was in between.
+            _receiver = new LogReceiver(_state, _state.Epoch);
+        }
+
+        Become(new FollowerRole(_state, this, _receiver, _snapshots, _repair), reason);
+    }
+
+    /// <inheritdoc/>
+    public void StandForPreVote(string reason) => Become(
+        IsAssigned ? new PreClaimantRole(_state, this) : new PreCandidateRole(_state, this, justLostLeader: _role is FollowerRole && _state.Lost.Contains(_state.Leader)), reason);
+
+    /// <inheritdoc/>
+    public void StandForElection(bool leadershipTransfer, string reason) =>
+        Become(IsAssigned ? new ClaimantRole(_state, this, ReplicaId.None, _state.Now + _state.PeerTimeout) : new CandidateRole(_state, this, leadershipTransfer), reason);
+
+    /// <inheritdoc/>
+    void IRoleSwitch.Claim(ReplicaId suspect) => Become(new ClaimantRole(_state, this, suspect, handOverEnds: _state.Now), "it is in sync, and no member objects");
+
+    /// <inheritdoc/>
+    void IRoleSwitch.VoteFor(ReplicaId successor, uint nonce, LogPosition tail) => _voter.Vote(successor, nonce, _state.Epoch.Next, tail);
+
+    /// <inheritdoc/>
+    void IRoleSwitch.Lead(AuthorityCertificate authority, Assignment? assignment) =>
+        Become(new LeaderRole(_state, this, authority, assignment), assignment is null ? $"elected: {authority}" : $"assigned: {assignment}");
+
+    private void StepDown()
+    {
+        if (_role is LeaderRole leader)
+        {
+            // Followers that sleep would not miss it.
+            leader.OnDisturbed();
+            Follow(_state.Epoch, ReplicaId.None, "its node is stalled");
+        }
+    }
+
+    private void Retire(string reason)
+    {
+        _retired = true;
+        LeaveRole();
+        _applier.RefuseReads();
+        _state.Emit(new RoleChanged(LineRole.Retired, _state.Epoch, ReplicaId.None, reason));
+    }
+
+    private void LeaveRole()
+    {
+        _role?.Leave();
+        _role = null;
+        _state.EndHandOver();
+    }
+
+    private void Become(Role role, string reason)
+    {
+        _role?.Leave();
+        _role = role;
+        if (role is not FollowerRole || !_state.Leader.IsNone)
+        {
+            _state.EndHandOver();
+        }
+
+        role.Enter();
+        if (ReferenceEquals(_role, role))
+        {
+            _state.Emit(new RoleChanged(role.Kind, _state.Epoch, _state.Leader, reason));
+        }
+    }
+
+    /// <summary>Whether the replica is asking its leader for a state.</summary>
+    internal bool WantsState => _applier.WantedState != LogIndex.Zero;
+
+    private void OnSnapshotChunkRead(SnapshotChunkRead chunk)
+    {
+        if (chunk.Bytes.IsEmpty && chunk.OffsetBytes < chunk.Snapshot.Header.LengthBytes && chunk.Snapshot.IsSameAs(_state.Snapshot))
+        {
+            // The newest snapshot cannot be read: whoever is beyond the cliff would wait for the next one, perhaps for ever.
+            _retainer.Recapture();
+        }
+
+        _role?.OnSnapshotChunkRead(chunk);
+    }
+
+    private void OnSnapshotPrepared(SnapshotPrepared prepared)
+    {
+        // Meanwhile the replica may have caught up by other means.
+        LogPosition position = prepared.Snapshot.Position;
+        if (_role is FollowerRole follower && _applier.Needs(position.Index) && !_applier.IsBusy)
+        {
+            bool wasWanted = WantsState;
+            _state.InstallSnapshot(prepared.Proof, prepared.Snapshot);
+            _state.Emit(new AdoptSnapshot(prepared.Snapshot));
+            _applier.OnInstalled();
+            _retainer.OnInstalled(prepared, wasWanted);
+            follower.OnSnapshotInstalled(position);
+        }
+        else
+        {
+            _snapshots.Abandon();
+        }
+    }
+
+    private LineReplica(LineReplica other)
+    {
+        _previousRun = other._previousRun;
+        _isMetadataStored = other._isMetadataStored;
+        _corrections = other._corrections;
+        _state = other._state.Fork();
+        _applier = other._applier.Fork(_state);
+        _voter = new Voter(_state, this);
+        _gateway = other._gateway.Fork(_state);
+        _retainer = other._retainer.Fork(_state, _applier);
+        _snapshots = other._snapshots.Fork(_state, _applier);
+        _repair = other._repair.Fork(_state);
+        _receiver = other._receiver?.Fork(_state);
+        _role = other._role?.Fork(new RoleParts(_state, this, _receiver, _snapshots, _repair));
+        _runRecord = other._runRecord;
+        _announcedThrough = other._announcedThrough;
+        _retired = other._retired;
+    }
+
+    /// <summary>An independent copy between two steps, so that a search can go both ways on from here.</summary>
+    public LineReplica Fork() => new(this);
+
+    /// <summary>
+    /// Takes in everything that decides what this replica does from here on, given that no input comes before the digest's time. Replicas with
+    /// equal fingerprints answer equal inputs with equal effects, up to the numbers of journal records, the random draws in deadlines and tokens,
+    /// and which of several valid proofs an evidence names.
+    /// </summary>
+    public void DigestTo(StateDigest digest)
+    {
+        ArgumentNullException.ThrowIfNull(digest);
+        _state.DigestTo(digest);
+        _applier.DigestTo(digest);
+        _gateway.DigestTo(digest);
+        _retainer.DigestTo(digest);
+        _snapshots.DigestTo(digest);
+        _repair.DigestTo(digest);
+        // The receiver of a former epoch is replaced before it is asked again.
+        bool receives = _receiver?.Epoch == _state.Epoch;
+        digest.Add(receives);
+        if (receives)
+        {
+            _receiver!.DigestTo(digest);
+        }
+
+        digest.Add(_announcedThrough);
+        digest.Add((ulong)RoleKind);
+        _role?.DigestTo(digest);
+        digest.Add(_state.Journal.Awaited(_runRecord));
     }
 }

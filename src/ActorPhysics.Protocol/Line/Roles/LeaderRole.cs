@@ -7,6 +7,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -24,7 +25,7 @@ namespace ActorPhysics.Protocol.Line.Roles;
 /// Leads one epoch. When may it commit? When the quorum system says that a commit quorum holds an index, durably where the failure model asks
 /// for it, and the entry there was appended in this very epoch (seed §4.3): <see cref="AdvanceCommit"/>.
 /// </summary>
-internal sealed partial class LeaderRole : Role
+internal sealed class LeaderRole : Role
 {
     // How many election timeouts the log waits for a peer that is being reseeded and takes nothing.
     private const int SnapshotPatience = 16;
@@ -493,5 +494,294 @@ internal sealed partial class LeaderRole : Role
         }
 
         Roles.VoteFor(transfer.Target, target.Nonce, State.Log.Tail);
+    }
+
+    // Null for an elected leader.
+    private readonly InSyncSet? _inSync;
+
+    public override Assignment? Assignment => _inSync?.Current;
+
+    public bool IsSettledPrimary => _inSync is { IsSettled: true };
+
+    public override string? Obstacle => _inSync?.Obstacle;
+
+    public override void OnConfigGroupAnswered(ConfigGroupAnswered answer)
+    {
+        if (_inSync is null)
+        {
+            return;
+        }
+
+        if (!_inSync.OnAnswer(answer))
+        {
+            Roles.Follow(answer.Assignment!.Epoch, ReplicaId.None, $"the config group has assigned {answer.Assignment}");
+            return;
+        }
+
+        if (_inSync.Shortage is not null)
+        {
+            // They commit when enough copies are back, which may take longer than any client waits.
+            Roles.Applier.AbandonWetWrites(State.Self);
+        }
+
+        ReviewInSync();
+        UseSmallerSet();
+        OrderTransfer();
+    }
+
+    /// <summary>The primary's work at each heartbeat. False if it has stepped down.</summary>
+    private bool StaysPrimary(InSyncSet inSync)
+    {
+        if (inSync.CheckStall() is { } reason)
+        {
+            Roles.Follow(State.Epoch, ReplicaId.None, reason);
+            return false;
+        }
+
+        inSync.Resend();
+        ReviewInSync();
+        UseSmallerSet();
+        return Leads;
+    }
+
+    private void OnProgressOf(ReplicaId replica)
+    {
+        if (_inSync is not null && (_inSync.Current.Floor == default || !_inSync.Contains(replica)))
+        {
+            ReviewInSync();
+        }
+    }
+
+    private void ReviewInSync()
+    {
+        if (!IsAsleep)
+        {
+            _inSync?.Review();
+        }
+    }
+
+    /// <summary>Finishes the reads and commits that waited only for members that are no longer required.</summary>
+    private void UseSmallerSet()
+    {
+        _reads.Confirm();
+        SendRoundIfWanted();
+        AdvanceCommit();
+        if (_inSync!.ReadObstacle is not null)
+        {
+            _reads.RefuseAll(Refusal.Unavailable);
+        }
+    }
+
+    /// <summary>Commands wait for copies. Repairs and changes of members bring those, so they must not wait for a commit.</summary>
+    private void GoOnWithoutCommit()
+    {
+        _repairs.Confirm();
+        GoOnWithMembership();
+    }
+
+    public override void OnPeerConnected(ReplicaId peer)
+    {
+        if (_peers.Find(candidate => candidate.Peer == peer) is { } progress)
+        {
+            progress.Connected = true;
+            if (IsAsleep)
+            {
+                // What it missed while it was away is looked for when the group wakes.
+                _silence.AwaitWord();
+                progress.ForgetCommit();
+                if (progress.Mode == ReplicationMode.Replicate)
+                {
+                    progress.Probe(progress.Match.Next);
+                }
+            }
+            else
+            {
+                StartOver(progress);
+                Stir(isWork: false);
+            }
+        }
+    }
+
+    public override void OnPeerDisconnected(ReplicaId peer)
+    {
+        if (_peers.Find(candidate => candidate.Peer == peer) is { } progress)
+        {
+            progress.Connected = false;
+        }
+
+        if (IsAsleep && !_silence.ReachesQuorum)
+        {
+            // Check-quorum takes its course again.
+            Stir(isWork: false);
+        }
+
+        ReviewInSync();
+    }
+
+    /// <summary>A peer may restart so quickly that no connection is seen to break; its new process is known by its run.</summary>
+    private void NoteRun(PeerProgress peer, ReplicaRun run)
+    {
+        bool restarted = peer.Run != default && run != peer.Run;
+        peer.Run = run;
+        if (restarted)
+        {
+            StartOver(peer);
+            Stir(isWork: false);
+        }
+    }
+
+    /// <summary>What was in flight died with the old connection or process (Pitfall 18), and so did what that process knew of the trunk.</summary>
+    private void StartOver(PeerProgress peer)
+    {
+        peer.ForgetCommit();
+        _replicator.Retry(peer);
+    }
+
+    /// <inheritdoc cref="LineReplica.SilentPeers"/>
+    public IEnumerable<ReplicaId> SilentPeers =>
+        _peers.Where(peer => peer.Connected && State.Now.Since(peer.LastHeard) >= State.PeerTimeout).Select(peer => peer.Peer);
+
+    /// <summary>A removed leader takes no writes: a quarantine asks only members whether they acknowledged an entry. See docs/design/bad-commands.md.</summary>
+    private bool IsRemoved => State.Configuration.Find(State.Self) is null;
+
+    /// <summary>If the change cannot begin now, the member stays silent and the host reports it again.</summary>
+    public void OnReplacementHosted(ReplacementHosted hosted)
+    {
+        Stir();
+        if (State.FarewellTo(hosted.Replacement) is { } farewell)
+        {
+            // The node has started a former member from an empty or old disk. It hosts a new replica once that one has retired.
+            State.SendNow(farewell);
+        }
+        else if (_transfer is null && _membership.Replace(hosted.Lost, hosted.Replacement, _peers) is { } configuration)
+        {
+            Configure(configuration, []);
+        }
+    }
+
+    private BarrierEntry NewBarrier() => new(new LogPosition(State.Epoch, State.Log.End.Next), _authority.Evidence)
+    {
+        Sessions = State.Log.End == LogIndex.Zero ? State.Metadata?.Sessions : null,
+    };
+
+    private void NoteLineage(PeerProgress peer, Lineage lineage)
+    {
+        peer.LineageId = lineage.Id;
+        LineageRules.Confirm(State, _peers);
+    }
+
+    private void GoOnWithMembership()
+    {
+        if (_inSync is { DelaysMembership: true })
+        {
+            if (_inSync.Successor is { } backup)
+            {
+                HandOver(backup);
+            }
+
+            return;
+        }
+
+        if (_membership.NextStep(_peers) is { } next)
+        {
+            Configure(next, []);
+        }
+        else if (_peers.MostAdvanced(State) is var successor && _membership.IsDone(successor))
+        {
+            HandOver(successor!);
+        }
+    }
+
+    /// <summary>The configuration counts from its entry on: first the positions and the peers, then whoever is new is fed.</summary>
+    private void Configure(GroupConfiguration configuration, IReadOnlyList<RequestToken> requests)
+    {
+        var entry = new ConfigurationEntry(new LogPosition(State.Epoch, State.Log.End.Next), configuration);
+        State.Append([entry]);
+        Roles.Applier.AwaitWrite(entry.Position.Index, requests);
+        _held = new LogIndex[configuration.Quorums.Members.Length];
+        foreach (PeerProgress peer in _peers)
+        {
+            peer.Position = configuration.Quorums.PositionOf(peer.Peer);
+        }
+
+        _peers.AddRange(configuration.Members
+            .Where(member => member.Replica != State.Self && _peers.TrueForAll(peer => peer.Peer != member.Replica))
+            .Select(ProgressOf)
+            .ToArray());
+        FeedAll();
+        AdvanceCommit();
+    }
+
+    private PeerProgress ProgressOf(Member member) =>
+        new(member.Replica, State.Configuration.Quorums.PositionOf(member.Replica), State.Log.End.Next)
+        {
+            LastHeard = State.Now,
+            Connected = !State.Lost.Contains(member.Replica),
+        };
+
+    /// <summary>Who leaves is fed until it knows that it has left, or cannot be reached.</summary>
+    private bool HasLeft(PeerProgress peer) =>
+        State.IsConfigurationCommitted
+        && State.Configuration.Find(peer.Peer) is null
+        && (peer.CommitHeard >= State.Configurations.NewestFrom || !peer.Connected || !peer.IsLive(State.Now, State.PeerTimeout * LeavingPatience));
+
+    /// <summary>
+    /// The change has made this leader a non-voter, and the trunk says so: it tells everybody where the trunk ends, asks the most advanced voter to
+    /// stand at once, and stops leading.
+    /// </summary>
+    private void HandOver(PeerProgress successor)
+    {
+        SendRound();
+        State.SendNow(new TransferNow(State.EnvelopeTo(successor.Peer), successor.Peer, State.Log.Tail) { SuccessorNonce = successor.Nonce });
+        Roles.Follow(State.Epoch, ReplicaId.None, $"no voter any more in {State.Configuration.Epoch}");
+    }
+
+    /// <summary>Ends the group's silence, if there is one: everybody hears from the leader at once, and may count on that again.</summary>
+    private void Stir(bool isWork = true)
+    {
+        if (_silence.Stir(isWork))
+        {
+            SendRound();
+            State.Emit(new SetTimer(LineTimer.Heartbeat, State.NextHeartbeat));
+        }
+    }
+
+    private LeaderRole(LeaderRole other, in RoleParts parts)
+        : base(parts.State, parts.Roles)
+    {
+        _authority = other._authority;
+        _replicator = new Replicator(parts.State);
+        _peers = other._peers.ConvertAll(static peer => peer.Fork());
+        _inSync = other._inSync?.Fork(parts.State, _peers);
+        _reads = other._reads.Fork(parts.State, parts.Roles.Applier, _peers, _inSync);
+        _repairs = other._repairs.Fork(parts.State, _reads);
+        _membership = new MembershipDriver(parts.State);
+        _silence = other._silence.Fork(parts.State, parts.Roles.Applier, _peers, _reads, _repairs, _inSync);
+        _held = [.. other._held];
+        _transfer = other._transfer;
+        _latestTime = other._latestTime;
+        _wet = other._wet.Fork();
+    }
+
+    public override Role Fork(in RoleParts parts) => new LeaderRole(this, in parts);
+
+    public override void DigestTo(StateDigest digest)
+    {
+        TimeSpan limit = State.Options.ElectionTimeoutMaximum;
+        digest.Add(_authority.LeaderEpoch);
+        if (digest.IsMoot(MootPoints.Office))
+        {
+            return;
+        }
+
+        digest.AddUnordered(_peers, (each, peer) => peer.DigestTo(each, limit * LeavingPatience, limit * SnapshotPatience));
+        _reads.DigestTo(digest);
+        _repairs.DigestTo(digest);
+        _silence.DigestTo(digest);
+        digest.Add(_transfer is not null);
+        _transfer?.DigestTo(digest);
+        digest.Add(_latestTime.UnixMilliseconds);
+        _wet.DigestTo(digest);
+        _inSync?.DigestTo(digest);
     }
 }
