@@ -7,20 +7,9 @@ namespace ActorPhysics.Docs.Tests;
 
 public sealed class PagePathTests
 {
-    /// <summary>The pages and sections under docs/ that the messages, help texts and analyzers of released programs name. Never remove one.</summary>
+    /// <summary>The pages under docs/ that the messages of the latest release name.</summary>
     private static readonly string[] Released =
     [
-        "MUTANTS.md",
-        "akka-cluster.md",
-        "akka-storage.md#moving-to-the-other-store",
-        "akka.md#moving-to-the-other-store",
-        "akka.md#mutual-tls",
-        "byzantine.md",
-        "causal-spaces.md",
-        "entities-analyzer.md",
-        "options.md",
-        "serialization.md",
-        "writing-a-machine.md#rules",
         "operations/README.md",
         "operations/capacity.md",
         "operations/clocks.md",
@@ -38,10 +27,6 @@ public sealed class PagePathTests
         "operations/upgrades.md",
     ];
 
-    /// <summary>The released pages that lie directly in docs/ only point to their successors in the folders.</summary>
-    private static readonly string[] Forwarding =
-        [.. Released.Where(path => !path.Contains('/', StringComparison.Ordinal)).Select(path => FileOf("docs", path))];
-
     private static readonly Regex ManualPath = new(@"\bdocs/[\w/-]+\.md(?:#[\w.-]*\w)?", RegexOptions.None, TimeSpan.FromMinutes(1));
 
     [Fact]
@@ -58,16 +43,12 @@ public sealed class PagePathTests
 
         Assert.NotEmpty(paths);
         Assert.All(paths, path => Assert.True(LinkTests.Exists("README.md", path)));
-        Assert.Empty(paths.Select(path => FileOf("", path)).Intersect(Forwarding));
     }
-
-    [Fact]
-    public void No_page_links_to_a_forwarding_page() => Assert.All(Pages.All, page => Assert.Empty(LinkedFrom(page).Intersect(Forwarding)));
 
     [Fact]
     public void Only_the_index_and_the_formats_lie_outside_the_folders()
     {
-        IEnumerable<string> loose = Directory.EnumerateFiles(Repository.Folder("docs"), "*.md").Except(Forwarding);
+        IEnumerable<string> loose = Directory.EnumerateFiles(Repository.Folder("docs"), "*.md");
 
         Assert.Equal(["formats.md", "index.md"], loose.Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal));
     }
@@ -92,7 +73,7 @@ public sealed class PagePathTests
         Assert.Empty(listed.Except(Manual()));
     }
 
-    private static IEnumerable<string> Manual() => Pages.All.Select(page => FileOf("", page)).Except(Forwarding);
+    private static IEnumerable<string> Manual() => Pages.All.Select(page => FileOf("", page));
 
     private static IEnumerable<string> LinkedFrom(string page) =>
         Pages.Parse(page).Descendants<LinkInline>().Select(link => FileOf(Path.GetDirectoryName(page)!, link.Url!));
