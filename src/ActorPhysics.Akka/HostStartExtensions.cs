@@ -54,22 +54,15 @@ public static class HostStartExtensions
 
             refusal = (await refused.ConfigureAwait(false)).Message;
         }
-        catch (Exception fault) when (StartRefusals.Is(fault) || IsOfPort(fault) || IsOfWebServer(fault))
+        catch (Exception fault) when (StartRefusals.Is(fault) || IsOfPort(fault) || StartRefusals.IsOfWebServer(fault))
         {
-            refusal = IsOfWebServer(fault) ? $"The web server cannot start: {fault.Message}" : fault.Message;
+            string prefix = StartRefusals.IsOfWebServer(fault) ? "The web server cannot start: " : "";
+            refusal = prefix + fault.Message;
         }
 
         await StartRefusals.StopAsync(system).ConfigureAwait(false);
         return refusal.ReplaceLineEndings(" ");
     }
-
-    /// <summary>
-    /// Only <c>AddActorPhysics</c> can put a catch around Kestrel's start. Released programs without it rely on the stack trace, and get the
-    /// exception itself if that says nothing.
-    /// </summary>
-    private static bool IsOfWebServer(Exception fault) => StartRefusals.IsOfWebServer(fault)
-        || (fault is not OperationCanceledException
-            && fault.StackTrace?.Contains("Microsoft.AspNetCore.Server.Kestrel.", StringComparison.Ordinal) == true);
 
     private static bool IsOfPort(Exception? fault) => fault is not null
         && (fault is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse or SocketError.AddressNotAvailable }

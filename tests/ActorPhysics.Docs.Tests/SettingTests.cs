@@ -18,7 +18,7 @@ public sealed partial class SettingTests
 
     // The user chooses the keys below these, or Akka.Persistence.Sql defines them.
     private static readonly string[] OpenSections = [".quorum.weights", ".quorum.zones", ".journal.default", ".snapshot-store.default"];
-    private static readonly string[] SecondNames = ["protocol.session-timeout", "protocol.lease.max-clock-drift-ppm", "snapshots.part-bytes"];
+    private static readonly string[] SecondNames = ["protocol.session-timeout"];
     private static readonly string[] Lookalikes = ["cluster.local", "actorphysics.entity.id"];
 
     [Fact]

@@ -21,13 +21,6 @@ internal sealed class AkkaOptionsReader
 
     private static readonly string[] StandaloneKeys = ["node.data-dir", "listen.address"];
 
-    /// <summary>What zero has always meant to this host.</summary>
-    private static readonly (string Key, string? Meaning)[] Zeros =
-    [
-        ("snapshots.every-entries", null), ("snapshots.keep", "2"), ("effects.max-in-flight", "1"), ("effects.max-attempts", "1"),
-        ("effects.min-backoff", "1 ms"), ("effects.max-backoff", "1 ms"), ("transactions.in-doubt-after", "10 ms"),
-    ];
-
     private readonly HashSet<string> _substituted = new(StringComparer.Ordinal);
     private readonly HoconObject _reference;
     private readonly Findings _findings;
@@ -91,14 +84,9 @@ internal sealed class AkkaOptionsReader
 
     private static HoconObject Normalize(HoconObject section)
     {
-        foreach ((string key, string? meaning) in Zeros)
-        {
-            if (section.TextAt(key) is { } text && UnitText.TryParseDuration(text, out decimal amount) && amount == 0)
-            {
-                section = section.With(key, ValueOf(meaning));
-            }
-        }
-
+        // In akka-reference.conf, 0 stands for "no limit".
+        const string EveryEntries = "snapshots.every-entries";
+        section = section.TextAt(EveryEntries) is "0" ? section.With(EveryEntries, ValueOf(null)) : section;
         section = section.TextAt("node.zone") is "" ? section.With("node.zone", ValueOf(null)) : section;
         section = EditList(section, "cluster.nodes", items => items.Select(node => Named(node, "node-")));
         section = EditList(section, "groups", items => items.Select(group => Named(group, "g")));

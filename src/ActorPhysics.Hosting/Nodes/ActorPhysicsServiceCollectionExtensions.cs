@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Effects;
@@ -41,18 +40,6 @@ public static class ActorPhysicsServiceCollectionExtensions
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<NodeHostedService>());
         return services;
     }
-
-    /// <summary>The former name of <c>AddStandaloneActorPhysics</c>. On the application's builder, that name starts Akka.NET.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static IServiceCollection AddActorPhysics(
-        this IServiceCollection services, IConfiguration configuration, Action<StateMachineRegistry>? machines = null) =>
-        services.AddStandaloneActorPhysics(configuration, machines);
-
-    /// <summary>The former name of <c>AddStandaloneActorPhysics</c>. On the application's builder, that name starts Akka.NET.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static IServiceCollection AddActorPhysics(
-        this IServiceCollection services, NodeOptions options, Action<StateMachineRegistry>? machines = null) =>
-        services.AddStandaloneActorPhysics(options, machines);
 
     /// <summary>Registers the deliverer of one destination's effects (docs/operations/effects.md).</summary>
     /// <param name="destination">The name that state machines pass to <c>Emit</c>.</param>

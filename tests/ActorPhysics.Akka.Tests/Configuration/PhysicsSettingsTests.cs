@@ -25,6 +25,8 @@ public sealed class PhysicsSettingsTests
     [InlineData("journal.parallelism = many", "must be a number")]
     [InlineData("node.loops = 257", "node.loops")]
     [InlineData("node.weight = 0", "out of range")]
+    [InlineData("effects.max-attempts = 0", "out of range")]
+    [InlineData("effects.min-backoff = 0 s", "out of range")]
     [InlineData("journal = sqlite", "actorphysics.journal: must be an object")]
     [InlineData(WithConfigGroup + "spaces = [ { name = a, sharding = odered } ]", "did you mean `ordered`?")]
     [InlineData(WithConfigGroup + "spaces = [ { name = a, shard = 4 } ]", "did you mean `shards`?")]
@@ -50,7 +52,7 @@ public sealed class PhysicsSettingsTests
     [InlineData("cluster.id = \"my shop\"", "actorphysics.cluster.id")]
     [InlineData("effects.max-attempts = 2147483647", "actorphysics.effects.max-attempts")]
     [InlineData("effects.timeout = infinite", "actorphysics.effects.timeout")]
-    [InlineData("snapshots.part-bytes = 100", "actorphysics.snapshots.chunk-bytes")]
+    [InlineData("snapshots.chunk-bytes = 100", "actorphysics.snapshots.chunk-bytes")]
     [InlineData("protocol.lease.duration = 600 ms", "actorphysics.protocol.lease.duration")]
     [InlineData("node.data-dir = here", "actorphysics.node.data-dir")]
     public void Doubtful_settings_that_the_first_release_ran_with_get_a_warning(string settings, string key) =>
@@ -61,7 +63,7 @@ public sealed class PhysicsSettingsTests
     [InlineData("journal2 { class = Mine, url = x }")]
     [InlineData("journal { auto-initialize = off, table-mapping = mine, mine.schema-name = x }")]
     [InlineData("connection-string = x, journal.connection-string = ${actorphysics.connection-string}")]
-    [InlineData("effects { min-backoff = 0 s, destinations = [ { name = mail, actor = /user/mail } ] }")]
+    [InlineData("effects { destinations = [ { name = mail, actor = /user/mail } ] }")]
     [InlineData("cluster.nodes = [ { id = 1, address = \"192.0.2.1:4053\" } ], protocol.election-timeout.max = 1 m")]
     public void Sound_settings_get_no_warning(string settings) =>
         Assert.Empty(Read(settings, "cluster.colour = red, groups = [admins], actorphysics-db = x").Options.Warnings);
@@ -79,12 +81,30 @@ public sealed class PhysicsSettingsTests
     }
 
     [Theory]
-    [InlineData("protocol { max-command-bytes = 900, max-waiting-requests = 7, session-timeout = 2 m, lease.max-clock-drift-ppm = 50 }\nsnapshots.part-bytes = 8 KiB")]
-    [InlineData("limits { max-command-bytes = 900, max-waiting-requests = 7 }\nprotocol { session.timeout = 2 m, lease.max-clock-drift = 50 ppm }\nsnapshots.chunk-bytes = 8 KiB")]
-    public void Both_hosts_read_both_names_of_a_setting(string settings) =>
-        Assert.All([Read(settings).Options, NodeOptions.FromText($"actorphysics {{ {settings} }}")], options => Assert.Equal(
-            (900, 7, TimeSpan.FromMinutes(2), new Core.Time.ClockDriftBound(50), 8192),
-            (options.Limits.MaxCommandBytes, options.Limits.MaxWaitingRequests, options.Protocol.Session.Timeout, options.Protocol.Lease.MaxClockDrift, options.Snapshots.ChunkBytes)));
+    [InlineData("protocol.max-command-bytes = 900", "limits.max-command-bytes = 900")]
+    [InlineData("protocol.max-waiting-requests = 7", "limits.max-waiting-requests = 7")]
+    [InlineData("protocol.lease.max-clock-drift-ppm = 50", "protocol.lease.max-clock-drift = 50 ppm")]
+    [InlineData("snapshots.part-bytes = 8 KiB", "snapshots.chunk-bytes = 8 KiB")]
+    public void Both_hosts_refuse_a_former_name_with_the_line_to_write(string former, string line)
+    {
+        Exception[] refusals =
+        [
+            Assert.Throws<PhysicsConfigurationException>(() => Read(former)),
+            Assert.Throws<Hosting.Configuration.ConfigurationException>(
+                () => NodeOptions.FromText($"actorphysics.{former}")),
+        ];
+
+        string advice = $"write `actorphysics.{line}`";
+        Assert.All(refusals, refusal => Assert.Contains(advice, refusal.Message, StringComparison.Ordinal));
+        Assert.Empty(Read(line).Options.Warnings);
+    }
+
+    [Theory]
+    [InlineData("protocol.session-timeout = 2 m")]
+    [InlineData("protocol.session.timeout = 2 m")]
+    public void Both_hosts_read_both_names_of_the_session_timeout(string setting) => Assert.All(
+        [Read(setting).Options, NodeOptions.FromText($"actorphysics.{setting}")],
+        options => Assert.Equal(TimeSpan.FromMinutes(2), options.Protocol.Session.Timeout));
 
     [Fact]
     public void The_quorum_of_a_group_is_read()

@@ -90,7 +90,7 @@ internal sealed class StandaloneCluster(DataSet set, string folder) : Cluster(se
         // Set in code, because a settings file allows a year at most.
         options = options with { Protocol = options.Protocol with { Session = options.Protocol.Session with { Timeout = TimeSpan.FromDays(SessionDays) } } };
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.Services.AddActorPhysics(options, Register).AddEffectDeliverer("mail", DeliverAsync);
+        builder.Services.AddStandaloneActorPhysics(options, Register).AddEffectDeliverer("mail", DeliverAsync);
         return builder.Build();
     }
 }

@@ -28,7 +28,7 @@ public sealed class DestinationPolicyTests
               policies = [ { name = cards, rate-per-second = 0.5, max-backoff = 10 ms }, { name = "$timers", max-backlog = 5 } ]
             }
             """);
-        using ServiceProvider services = new ServiceCollection().AddActorPhysics(options)
+        using ServiceProvider services = new ServiceCollection().AddStandaloneActorPhysics(options)
             .AddDestinationPolicy("cards", new DestinationPolicy { MaxInFlight = 2, RatePerSecond = 9 }).BuildServiceProvider();
         OutboxPolicy defaults = options.Effects.ToPolicy();
 

@@ -37,7 +37,7 @@ internal sealed class ShopApplication : IAsyncDisposable
         builder.Services.AddDataProtection().PersistKeysToFileSystem(_folder.CreateSubdirectory("keys"));
         _ = host == Host.Akka
             ? builder.Services.AddAkka("shop", akka => akka.AddHocon($"akka.loglevel = ERROR\n{hocon}", HoconAddMode.Prepend).WithActorPhysics(physics => physics.ConfigureMachines((machines, _) => Register(machines))))
-            : builder.Services.AddActorPhysics(NodeOptions.FromText(hocon), Register);
+            : builder.Services.AddStandaloneActorPhysics(NodeOptions.FromText(hocon), Register);
         builder.Services.AddActorPhysicsMonitoring();
         App = builder.Build();
         App.Urls.Add("http://127.0.0.1:0");

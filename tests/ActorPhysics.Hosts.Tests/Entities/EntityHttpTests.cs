@@ -91,7 +91,7 @@ public sealed class EntityHttpTests : IDisposable
             }
             """;
         _ = host == Host.Standalone
-            ? builder.Services.AddActorPhysics(NodeOptions.FromText(settings), machines => machines.AddEntity<Till>("till"))
+            ? builder.Services.AddStandaloneActorPhysics(NodeOptions.FromText(settings), machines => machines.AddEntity<Till>("till"))
             : builder.Services.AddEntityClient().AddAkka("shop", akka => akka.WithActorPhysics(physics =>
                 physics.AddEntity<Till>("till").ConnectionString = $"Data Source=\"{Path.Combine(_folder.FullName, "shop.db")}\""));
         return builder;

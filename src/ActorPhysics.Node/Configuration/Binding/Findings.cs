@@ -25,7 +25,7 @@ internal sealed class Findings(HoconObject? akkaDefaults = null)
     /// <summary>Reports the keys of a section that are not known. Akka.NET applications may keep keys of their own there, unless they resemble ours.</summary>
     public void CheckKeys(string path, HoconObject section, IReadOnlyCollection<string> known)
     {
-        string[] candidates = [.. known, .. (AkkaDefaultOf(path) as HoconObject)?.Fields.Select(field => field.Key) ?? [], .. SettingAliases.In(path)];
+        string[] candidates = [.. known, .. (AkkaDefaultOf(path) as HoconObject)?.Fields.Select(field => field.Key) ?? []];
         foreach (HoconField field in section.Fields.Where(field => !known.Contains(field.Key, StringComparer.Ordinal)))
         {
             string key = $"{path}.{new KeyPath([field.Key])}";

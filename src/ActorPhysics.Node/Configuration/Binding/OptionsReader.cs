@@ -50,7 +50,7 @@ internal static class OptionsReader
     /// <exception cref="ConfigurationException">It has mistakes, or <paramref name="findings"/> had some already.</exception>
     public static NodeOptions Bind(HoconObject section, Findings findings, bool emptyTextIsEmptyList = false)
     {
-        section = SettingAliases.Resolve(section, findings);
+        section = FormerSettings.Resolve(section, findings);
         var options = (NodeOptions?)new OptionsBinder(findings, emptyTextIsEmptyList).Bind(typeof(NodeOptions), NodeOptions.SectionName, section, Defaults, section.Location);
         if (options is not null)
         {

@@ -88,7 +88,8 @@ public sealed class Books : IAsyncLifetime
             }
             """);
         await StartAsync("standalone", services =>
-            services.AddScoped<IEntityFilter, OwnerFilter>().AddActorPhysics(options, machines => machines.AddEntity<Ledger>("ledger")));
+            services.AddScoped<IEntityFilter, OwnerFilter>()
+                .AddStandaloneActorPhysics(options, machines => machines.AddEntity<Ledger>("ledger")));
         await StartAsync("akka", services => services.AddSingleton<IEntityFilter, OwnerFilter>().AddEntityClient().AddAkka("books", AddNode));
         await StartAsync("front end", services => services.AddScoped<IEntityReadFilter, OwnerFilter>().AddRemoteEntityClient(address));
     }
