@@ -12,7 +12,7 @@ public sealed class MigrationStepAttribute(int number) : Attribute
 
     /// <summary>
     /// The members that the step sets, removes or changes inside. The indexes of all others stay in use, and the step fails if it changes one of
-    /// those. If this is null, the members are inferred from the step's code where that is possible.
+    /// those. If this is null, the step counts as changing every member.
     /// </summary>
     public string[]? Changes { get; set; }
 }

@@ -13,10 +13,7 @@ public sealed class DeclaredChangesTests
     [Fact]
     public void Only_the_indexes_of_the_declared_members_are_outdated()
     {
-        ByteString stored = new EntityType(types: null!, "state", typeof(Plain)).WithStamp(ByteString.CopyFromUtf8("{}"));
-        var stamp = new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(stored.Span)) };
-
-        Assert.Equal(["Key"], Later.Indexes.Where(index => index.Trusts(stamp)).Select(index => index.Name));
+        Assert.Equal(["Key"], TrustedBy(Later, typeof(Plain)));
         Assert.Equal("changed", Read("""{"key":"k","target":"target"}""").Target);
     }
 
@@ -27,11 +24,19 @@ public sealed class DeclaredChangesTests
         Assert.Contains("It has changed 'key'", Assert.Throws<EntityException>(() => Read(json)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void The_probes_reject_an_inference_that_misses_a_member()
+    public void A_step_that_declares_nothing_outdates_every_index_of_the_states_that_have_yet_to_pass_it()
     {
-        Assert.True(StepProbes.AreReadBy(StepReach.NamesIn));
-        Assert.False(StepProbes.AreReadBy(step => StepReach.NamesIn(step)?[1..]));
-        Assert.False(StepProbes.AreReadBy(step => StepReach.NamesIn(step) ?? []));
+        var latest = new EntityType(types: null!, "state", typeof(MigratedTwice));
+
+        Assert.Empty(TrustedBy(latest, typeof(Plain)));
+        Assert.Equal(["Key"], TrustedBy(latest, typeof(Undeclared)));
+    }
+
+    private static IEnumerable<string> TrustedBy(EntityType type, Type writer)
+    {
+        ByteString stored = new EntityType(types: null!, "state", writer).WithStamp(ByteString.CopyFromUtf8("{}"));
+        var stamp = new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(stored.Span)) };
+        return type.Indexes.Where(index => index.Trusts(stamp)).Select(index => index.Name);
     }
 
     private static Migrated Read(string json) => (Migrated)Later.Read("a", ByteString.CopyFromUtf8(json));
@@ -43,6 +48,18 @@ public sealed class DeclaredChangesTests
 
         [Indexed]
         public string Target { get; set; } = "";
+    }
+
+    internal class Undeclared : Plain
+    {
+        [MigrationStep(1)]
+        public static void RemoveNote(JsonObject json) => json.Remove("note");
+    }
+
+    internal sealed class MigratedTwice : Undeclared
+    {
+        [MigrationStep(2, Changes = [nameof(Target)])]
+        public static void ClearTarget(JsonObject json) => json["target"] = "";
     }
 
     internal sealed class Migrated : Plain

@@ -15,7 +15,7 @@ public sealed class CustomerState
 
     public void Rename(string name) => (FirstName, LastName) = Split(name);
 
-    [MigrationStep(1)]
+    [MigrationStep(1, Changes = ["name", "firstName", "lastName"])]
     private static void SplitName(JsonObject json)
     {
         (json["firstName"], json["lastName"]) = Split((string?)json["name"] ?? "");

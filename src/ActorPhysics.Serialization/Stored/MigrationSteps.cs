@@ -16,9 +16,6 @@ internal sealed class MigrationSteps
     private readonly string _type;
     private readonly Step[] _steps;
 
-    // For each step, the names that it uses.
-    private string[]?[]? _reached;
-
     private MigrationSteps(Type type, Step[] steps)
     {
         _type = TypeShape.NameOf(type);
@@ -54,9 +51,10 @@ internal sealed class MigrationSteps
     /// <summary>The earlier versions from which the remaining steps cannot reach a member, the latest first.</summary>
     public int[] VersionsThatKeep(StoredProperty member)
     {
-        _reached ??= Array.ConvertAll(_steps, step => step.Changes ?? StepReach.NamesIn(step.Run.Method));
         string[] own = [member.Name, member.Member.Name, member.DeclaredName, .. member.FormerNames];
-        int keeping = Enumerable.Reverse(_reached).TakeWhile(names => names is not null && !Array.Exists(names, MayBeOwn)).Count();
+        int keeping = Enumerable.Reverse(_steps)
+            .TakeWhile(step => step.Changes is { } names && !Array.Exists(names, MayBeOwn))
+            .Count();
         return [.. Enumerable.Range(Latest - keeping, keeping).Reverse()];
 
         bool MayBeOwn(string name) => name is ['$' or '#', ..] || Array.Exists(own, each => StoredProperty.AreAlike(each, name));

@@ -129,7 +129,7 @@ public sealed class OutdatedStateTests
 
         public string Name { get; set; } = "";
 
-        [MigrationStep(1)]
+        [MigrationStep(1, Changes = ["name"])]
         internal static void KeepLastName(JsonObject json) => json["name"] = ((string)json["name"]!).Split(' ')[1];
     }
 
