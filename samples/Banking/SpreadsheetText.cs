@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Unicode;
 using CsvHelper;
 using CsvHelper.Configuration;
 
@@ -21,10 +20,20 @@ internal static class SpreadsheetText
 {
     public static string Decode(byte[] bytes)
     {
-        Encoding withoutMark = Utf8.IsValid(bytes) ? Encoding.UTF8 : CodePagesEncodingProvider.Instance.GetEncoding(1252)!;
-        using var reader = new StreamReader(new MemoryStream(bytes), withoutMark, detectEncodingFromByteOrderMarks: true);
-        string text = reader.ReadToEnd();
-        return text.Contains('\0', StringComparison.Ordinal) ? throw new InvalidDataException("this is not a text file; save it as CSV in UTF-8") : text;
+        const string Remedy = "save it as CSV in UTF-8";
+        var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
+        using var reader = new StreamReader(new MemoryStream(bytes), utf8);
+        try
+        {
+            string text = reader.ReadToEnd();
+            return text.Contains('\0', StringComparison.Ordinal)
+                ? throw new InvalidDataException($"this is not a text file; {Remedy}")
+                : text;
+        }
+        catch (DecoderFallbackException)
+        {
+            throw new InvalidDataException($"this is not a text file in UTF-8; {Remedy}");
+        }
     }
 
     /// <summary>The rows that are not empty.</summary>

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
-using System.Text.Unicode;
 
 namespace ActorPhysics.Cli;
 
@@ -14,7 +13,7 @@ internal static class ArgumentChecks
         parsed.Errors.Count > 0 ? [.. parsed.Errors.Select(error => error.Message)]
         : IsAccidentalHelp(parsed, arguments) ? ["a key or value looks like an option; put -- before it"]
         : parsed.Action is HelpAction ? []
-        : HasInvalidText(parsed) ? ["an argument is not valid UTF-8; pass binary values with --stdin"]
+        : HasInvalidText(parsed) ? ["an argument is not valid UTF-8, or holds U+FFFD; pass binary values with --stdin"]
         : [.. NumberErrors(parsed)];
 
     /// <summary>The parser reads <c>put key -hello</c> as a request for help, which would succeed without storing anything.</summary>
@@ -40,9 +39,7 @@ internal static class ArgumentChecks
         }
     }
 
-    /// <summary>The runtime turns invalid bytes into U+FFFD, so different keys would become one. Linux still has the original bytes.</summary>
+    /// <summary>The runtime turns invalid bytes into U+FFFD, so different keys would become one.</summary>
     private static bool HasInvalidText(ParseResult parsed) =>
-        OperatingSystem.IsLinux()
-        && parsed.Tokens.Any(token => token.Value.Contains('\uFFFD', StringComparison.Ordinal))
-        && !Utf8.IsValid(File.ReadAllBytes("/proc/self/cmdline"));
+        parsed.Tokens.Any(token => token.Value.Contains('\uFFFD', StringComparison.Ordinal));
 }

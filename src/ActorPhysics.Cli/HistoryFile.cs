@@ -7,55 +7,65 @@ namespace ActorPhysics.Cli;
 /// <summary>Reads a history from a file or from the standard input, piece by piece.</summary>
 internal static class HistoryFile
 {
-    private const int PieceBytes = 256 * 1024;
+    private const int PieceLength = 256 * 1024;
+
+    // It is strict, because replacement characters would make different values equal.
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
 
     /// <param name="path">A name that ends in .edn, .json, .jsonl or .txt (the plain notation of <see cref="PlainTransactions"/>) tells the notation; else, and for - (the standard input), the first bytes tell it.</param>
     /// <returns>Why it cannot be read; null where it can.</returns>
     public static HistoryFault? Read(string path, CheckMemory memory, out IReadOnlyList<Operation> operations)
     {
         operations = [];
-        Stream stream;
         try
         {
-            stream = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+            using Stream stream = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+            using var text = new StreamReader(stream, Utf8, detectEncodingFromByteOrderMarks: true, PieceLength);
+            if (Path.GetExtension(path).Equals(".txt", StringComparison.OrdinalIgnoreCase) && IsPlainNotation(path))
+            {
+                PlainTransactions.TryRead(text.ReadToEnd(), out operations, out HistoryFault? fault);
+                return fault;
+            }
+
+            return ReadEvents(path, text, memory, out operations);
+        }
+        catch (DecoderFallbackException)
+        {
+            return new HistoryFault(0, "the file is not UTF-8 text; save it as UTF-8");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return new HistoryFault(0, failure.Message);
         }
+    }
 
-        using (stream)
+    private static HistoryFault? ReadEvents(
+        string path, StreamReader text, CheckMemory memory, out IReadOnlyList<Operation> operations)
+    {
+        operations = [];
+        var pairing = new EventPairing();
+        HistoryReader? reader = null;
+        foreach (ReadOnlyMemory<byte> bytes in Utf8Pieces(text))
         {
-            if (Path.GetExtension(path).Equals(".txt", StringComparison.OrdinalIgnoreCase) && IsPlainNotation(path))
+            memory.ThrowIfExhausted();
+            ReadOnlySpan<byte> piece = bytes.Span;
+            reader ??= new HistoryReader(FormatOf(path, piece));
+            while (reader.TryRead(ref piece, out OperationEvent next))
             {
-                PlainTransactions.TryRead(File.ReadAllText(path), out operations, out HistoryFault? fault);
-                return fault;
-            }
-
-            var pairing = new EventPairing();
-            HistoryReader? reader = null;
-            foreach (ReadOnlyMemory<byte> bytes in Utf8Pieces(stream))
-            {
-                memory.ThrowIfExhausted();
-                ReadOnlySpan<byte> piece = bytes.Span;
-                reader ??= new HistoryReader(FormatOf(path, piece));
-                while (reader.TryRead(ref piece, out OperationEvent next))
+                if (pairing.Add(next) is { } orphan)
                 {
-                    if (pairing.Add(next) is { } orphan)
-                    {
-                        return orphan;
-                    }
-                }
-
-                if (reader.Fault is { } malformed)
-                {
-                    return malformed;
+                    return orphan;
                 }
             }
 
-            operations = pairing.Operations();
-            return reader?.End();
+            if (reader.Fault is { } malformed)
+            {
+                return malformed;
+            }
         }
+
+        operations = pairing.Operations();
+        return reader?.End();
     }
 
     private static bool IsPlainNotation(string path)
@@ -70,21 +80,15 @@ internal static class HistoryFile
         return first is 'r' or 'w';
     }
 
-    /// <summary>Converts UTF-16 with a byte-order mark, which Windows PowerShell writes. A piece is valid until the next is read.</summary>
-    private static IEnumerable<ReadOnlyMemory<byte>> Utf8Pieces(Stream stream)
+    /// <summary>A piece is valid until the next is read.</summary>
+    private static IEnumerable<ReadOnlyMemory<byte>> Utf8Pieces(StreamReader text)
     {
-        byte[] buffer = new byte[PieceBytes];
-        int read = stream.ReadAtLeast(buffer, PieceBytes, throwOnEndOfStream: false);
-        Decoder? utf16 = buffer switch
+        char[] characters = new char[PieceLength];
+        byte[] bytes = new byte[Utf8.GetMaxByteCount(PieceLength)];
+        Encoder encoder = Utf8.GetEncoder();
+        for (int read; (read = text.ReadBlock(characters)) > 0;)
         {
-            [0xFF, 0xFE, ..] => Encoding.Unicode.GetDecoder(),
-            [0xFE, 0xFF, ..] => Encoding.BigEndianUnicode.GetDecoder(),
-            _ => null,
-        };
-        char[] characters = utf16 is null ? [] : new char[PieceBytes];
-        for (; read > 0; read = stream.Read(buffer))
-        {
-            yield return utf16 is null ? buffer.AsMemory(0, read) : Encoding.UTF8.GetBytes(characters, 0, utf16.GetChars(buffer, 0, read, characters, 0));
+            yield return bytes.AsMemory(0, encoder.GetBytes(characters.AsSpan(0, read), bytes, flush: false));
         }
     }
 

@@ -144,6 +144,17 @@ public sealed class CheckCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_history_in_a_code_page_is_refused_with_the_cause()
+    {
+        string path = Path.Combine(_folder.FullName, "latin.jsonl");
+        await File.WriteAllTextAsync(path, Fresh.Replace("\"process\":1", "\"process\":\"Müller\""), Encoding.Latin1);
+
+        CliResult result = await Cli.RunAsync("check", "--model", "register", path);
+
+        Assert.Contains("save it as UTF-8", result.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_failed_cas_is_a_comparison_only_on_request()
     {
         string path = Write("cas.jsonl", Fresh + """{"process":1,"type":"invoke","f":"cas","value":[2,9]} {"process":1,"type":"fail","f":"cas"}""");

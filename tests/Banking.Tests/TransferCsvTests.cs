@@ -10,11 +10,11 @@ public sealed class TransferCsvTests
     [InlineData("\"7\", \"8\",\"1,234.50\",\"Café €\"")]
     [InlineData("\uFEFFFROM;To; Amount ;Reference\r\n;;;\r\n7;8;1.234,5;Café €\r\n\r\n")]
     [InlineData("Payments, week 3, east, final\n\nreference;note;amount;to;from\nCafé €;a, b;1 234,50;8;7")]
-    [InlineData("sep=;\nPayments;;;\n7;8;1234,50;Café €;", 1252)]
+    [InlineData("sep=;\nPayments;;;\n7;8;1234,50;Café €;")]
     [InlineData("\uFEFF7\t8\t1'234.50\tCafé €\r", 1200)]
     public void Files_as_spreadsheets_save_them_give_the_same_transfer(string text, int codePage = 65001)
     {
-        Encoding encoding = CodePagesEncodingProvider.Instance.GetEncoding(codePage) ?? Encoding.GetEncoding(codePage);
+        Encoding encoding = Encoding.GetEncoding(codePage);
 
         Assert.Equal(new Transfer("Café €", "7", "8", 1234_50, MayComeAgain: true), Assert.Single(TransferCsv.Read(encoding.GetBytes(text))));
     }
@@ -37,6 +37,16 @@ public sealed class TransferCsvTests
     [InlineData("PK\0\0", "this is not a text file")]
     public void A_bad_file_is_refused_with_row_and_cause(string text, string message) =>
         Assert.StartsWith(message, Assert.Throws<InvalidDataException>(() => TransferCsv.Read(Encoding.UTF8.GetBytes(text))).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_file_in_a_code_page_is_refused_with_the_remedy()
+    {
+        byte[] file = Encoding.Latin1.GetBytes("1,2,3,Café");
+
+        var refusal = Assert.Throws<InvalidDataException>(() => TransferCsv.Read(file));
+
+        Assert.EndsWith("save it as CSV in UTF-8", refusal.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_quote_inside_an_unquoted_cell_is_text() =>

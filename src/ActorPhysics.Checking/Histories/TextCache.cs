@@ -14,8 +14,11 @@ internal sealed class TextCache
 
     private readonly (byte[] Utf8, string Text)[] _slots = new (byte[], string)[Slots];
 
-    /// <summary>Invalid UTF-8 is read as Latin-1. Replacement characters would make different values equal.</summary>
-    public static string Decode(ReadOnlySpan<byte> bytes) => (Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1).GetString(bytes);
+    /// <summary>Refuses invalid UTF-8, because replacement characters would make different values equal.</summary>
+    /// <exception cref="MalformedFormException">The bytes are not UTF-8.</exception>
+    public static string Decode(ReadOnlySpan<byte> bytes) => Utf8.IsValid(bytes)
+        ? Encoding.UTF8.GetString(bytes)
+        : throw new MalformedFormException("a text is not UTF-8");
 
     public string Get(ReadOnlySpan<byte> utf8)
     {

@@ -111,6 +111,17 @@ public sealed class HoconIncludeTests : IDisposable
         Assert.Equal($"{At("main.conf", 2)}: the file `{PathOf("b.conf")}` is larger than 1048576 bytes", error.ToString());
     }
 
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    public void A_file_as_Windows_saves_it_is_read(string encoding)
+    {
+        string path = _folder.Write("main.conf", "");
+        File.WriteAllText(path, "# note\r\nzone = Zürich\r\n", System.Text.Encoding.GetEncoding(encoding));
+
+        Assert.Equal("Zürich", HoconReader.ReadFile(path).TextAt("zone"));
+    }
+
     [Fact]
     public void A_file_that_is_not_text_is_refused_with_the_line_of_the_first_bad_byte()
     {

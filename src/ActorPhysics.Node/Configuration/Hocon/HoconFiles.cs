@@ -6,7 +6,7 @@ namespace ActorPhysics.Hosting.Configuration.Hocon;
 internal sealed class HoconFiles(HoconReaderOptions options)
 {
     // Strict: a file that is not UTF-8 is refused rather than read with replacement characters in its keys.
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
 
     // Invariant: the full paths of the files being read, each included by the one before it.
     private readonly List<string> _open = [];
@@ -19,19 +19,21 @@ internal sealed class HoconFiles(HoconReaderOptions options)
         return TryOpen(path, file, options) ?? throw new ConfigurationException(file, "", "the file does not exist");
     }
 
-    /// <summary>Turns a file's bytes into text.</summary>
+    /// <summary>Turns a file's bytes into text. They are UTF-8, unless a byte order mark says otherwise.</summary>
     /// <exception cref="ConfigurationException">The bytes are not UTF-8.</exception>
-    public static string Decode(ReadOnlySpan<byte> bytes, string name)
+    public static string Decode(byte[] bytes, string name)
     {
         try
         {
+            using var reader = new StreamReader(new MemoryStream(bytes), Utf8);
+            string text = reader.ReadToEnd();
+
             // If lines end in a bare carriage return, the first comment would swallow the rest of the file.
-            string text = Utf8.GetString(bytes);
             return text.TrimEnd().Contains('\n', StringComparison.Ordinal) ? text : text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
         }
-        catch (DecoderFallbackException fault)
+        catch (DecoderFallbackException)
         {
-            int line = 1 + bytes[..Math.Clamp(fault.Index, 0, bytes.Length)].Count((byte)'\n');
+            int line = 1 + Encoding.UTF8.GetString(bytes).TakeWhile(each => each != '\uFFFD').Count(each => each == '\n');
             throw new ConfigurationException(new SourceLocation(name, line), "", "the file is not UTF-8 text");
         }
     }
