@@ -84,6 +84,8 @@ public sealed class RequestRefusedException(ResponseOutcome outcome, string deta
     /// <summary>Whether the request is known not to have left the client.</summary>
     internal bool WasNotSent { get; init; }
 
+    internal RefusalCode Code { get; init; }
+
     /// <summary>The reason, without the outcome and the node's address.</summary>
     internal string Reason { get; set; } = detail;
 

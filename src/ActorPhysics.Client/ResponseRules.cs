@@ -3,6 +3,7 @@ using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Routing;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Client.Upgrade;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Requests;
@@ -110,7 +111,7 @@ internal sealed class ResponseRules(ClientCore core)
                 return AskElsewhere(from, route, request);
             case ResponseOutcome.Unavailable when request.Kind == RequestKind.TransferLeadership:
                 // The leader tried and says that it did not work; whether to ask again is the caller's decision.
-                return new RequestRefusedException(response.Outcome, $"{from.Address}: {Reason(response)}");
+                return RefusalOf(response.Outcome, from, response);
             case ResponseOutcome.TooStale when request.Route is { } route && request.ReadLevel.IsSnapshot && MomentRefusal.TryDecode(response.Result, out MomentRefusal refusal):
                 return AskWhenMomentIsPast(route, request, refusal, response.Frontier);
             case ResponseOutcome.Unavailable or ResponseOutcome.TooStale when request.Route is { } route:
@@ -134,11 +135,11 @@ internal sealed class ResponseRules(ClientCore core)
             case ResponseOutcome.SessionExpired:
                 return EndSession(request);
             case ResponseOutcome.BadRequest when response.IsUndecodable:
-                return new RequestRefusedException(ResponseOutcome.Refused, $"{from.Address}: {Reason(response)}");
+                return RefusalOf(ResponseOutcome.Refused, from, response);
             case ResponseOutcome.TimedOut:
                 return new RequestTimedOutException(request.LastTrouble);
             default:
-                return new RequestRefusedException(response.Outcome, $"{from.Address}: {Reason(response)}");
+                return RefusalOf(response.Outcome, from, response);
         }
     }
 
@@ -300,6 +301,12 @@ internal sealed class ResponseRules(ClientCore core)
     }
 
     /// <summary>A state machine's refusal is part of the history, so its reason comes as the command's result.</summary>
+    private static RequestRefusedException RefusalOf(ResponseOutcome outcome, NodeLink by, in ClientResponse answer) =>
+        new(outcome, $"{by.Address}: {Reason(answer)}")
+        {
+            Code = answer.Code == RefusalCode.None ? UncodedRefusals.CodeOf(answer.Detail) : answer.Code,
+        };
+
     private static string Reason(in ClientResponse response) =>
         Text(response.Outcome is (ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge) && response.Detail.IsEmpty ? response.Result : response.Detail);
 

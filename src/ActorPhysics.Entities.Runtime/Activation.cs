@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Core;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
@@ -175,7 +174,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
     }
 
-    private static bool LacksRoom(PeerAnswer answer) => answer.Outcome == ResponseOutcome.Overloaded || QuotaRefusal.Is(answer.Detail);
+    private static bool LacksRoom(PeerAnswer answer) =>
+        answer.Outcome == ResponseOutcome.Overloaded || answer.Code == RefusalCode.QuotaReached;
 
     private static bool MayBeCausedByOne(Batch batch, PeerAnswer answer) =>
         answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest or ResponseOutcome.Overloaded

@@ -57,7 +57,7 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
         NoteWait(call);
         foreach (RequestToken token in call.Copies.Prepend(call.Token))
         {
-            node.Router.Respond(token, answer.Outcome, answer.Detail, answer.Leader, (uint)answer.RetryAfter.TotalMilliseconds, answer.Result.Span);
+            node.Router.Respond(token, answer);
         }
     }
 

@@ -53,6 +53,8 @@ public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Re
     /// <summary>How long the answering node would have the asker wait; zero when it has no opinion.</summary>
     public TimeSpan RetryAfter { get; init; }
 
+    internal RefusalCode Code { get; init; }
+
     /// <summary>What only a client reads. A relay must pass it on.</summary>
     private (EntryOrdinal Ordinal, ConsistencyLevel Level, ulong KnownLagEntries, ulong ProofAgeMs, byte[]? Token) ForClient { get; init; }
 
@@ -65,6 +67,7 @@ public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Re
             Coordinate = response.Coordinate,
             Frontier = response.Frontier,
             Proof = proof,
+            Code = response.Code,
             Leader = new LeaderHint(response.LeaderNode, response.LeaderEpoch),
             LeaderAddress = Encoding.UTF8.GetString(response.LeaderAddress),
             RetryAfter = TimeSpan.FromMilliseconds(response.RetryAfterMs),
@@ -78,6 +81,7 @@ public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Re
     internal ClientResponse ToResponse() => new()
     {
         Outcome = Outcome,
+        Code = Code,
         Result = Result.Span,
         Detail = Encoding.UTF8.GetBytes(Detail),
         Coordinate = Coordinate,

@@ -14,6 +14,7 @@ using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
 using ActorPhysics.Wire.Transactions;
 
@@ -26,6 +27,8 @@ internal sealed record Rejection(string Reason, bool IsTemporary = false)
 {
     /// <summary>The command adds to a full queue.</summary>
     public bool IsOverload { get; init; }
+
+    public RefusalCode Code { get; init; }
 }
 
 /// <summary>
@@ -289,7 +292,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         // A new leader may not have applied the first attempt of this command yet, or the deletes that made room.
         bool isTemporary = engine.Log.EpochAt(engine.Boundaries.Applied) != engine.Epoch || TryHandOver()
             || (_staleShortages.Count > 0 && ports.Clock.Now < _reportsDue);
-        return new Rejection(QuotaRefusal.Of(quota), isTemporary);
+        return new Rejection(QuotaRefusal.Of(quota), isTemporary) { Code = RefusalCode.QuotaReached };
     }
 
     private Rejection? CheckBacklog(in CommandView command) =>

@@ -29,6 +29,8 @@ public sealed record RequestRefusal(ResponseOutcome Outcome, string Detail, Lead
 {
     /// <summary>The response's result; see <see cref="ClientResponse.IsUndecodable"/>.</summary>
     public ReadOnlyMemory<byte> Result { get; init; }
+
+    internal RefusalCode Code { get; init; }
 }
 
 /// <summary>
@@ -138,10 +140,13 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         bool isTaken = replica.TryOfferCommand(token, command, out Rejection? rejection);
         return rejection is null ? Answer(replica, isTaken)
             : replica.Role != LineRole.Leader ? LeaderKnownTo(replica)
-            : rejection.IsOverload ? new RequestRefusal(ResponseOutcome.Overloaded, rejection.Reason)
-            : rejection.IsTemporary ? new RequestRefusal(ResponseOutcome.Unavailable, rejection.Reason)
-            : Bad(rejection.Reason) with { Result = Encoding.UTF8.GetBytes(rejection.Reason) };
+            : RefusalOf(rejection) with { Code = rejection.Code };
     }
+
+    private static RequestRefusal RefusalOf(Rejection rejection) =>
+        rejection.IsOverload ? new RequestRefusal(ResponseOutcome.Overloaded, rejection.Reason)
+        : rejection.IsTemporary ? new RequestRefusal(ResponseOutcome.Unavailable, rejection.Reason)
+        : Bad(rejection.Reason) with { Result = Encoding.UTF8.GetBytes(rejection.Reason) };
 
     /// <summary>Keys change their group, and groups go, by the config group's word only, and how effects ended the group's leader tells: all of it comes from nodes.</summary>
     private static bool IsForNodes(in CommandView command) => command.Kind switch

@@ -5,6 +5,7 @@ using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Requests;
 using Akka.Event;
 
 namespace ActorPhysics.Akka.Plugins;
@@ -98,7 +99,7 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
     private async Task<ControlResult> CreateAsync(SpaceSettings space, CancellationToken cancellation)
     {
         ControlResult result = await _control.CreateSpaceAsync(space, cancellation: cancellation).ConfigureAwait(false);
-        if (!settings.FallsBackToMemory || result.Outcome != ControlOutcome.Refused || !result.Detail.Contains("storage = disk", StringComparison.Ordinal))
+        if (!settings.FallsBackToMemory || result.Code != RefusalCode.NoDiskStorage)
         {
             return result;
         }

@@ -1,3 +1,5 @@
+using ActorPhysics.Wire.Requests;
+
 namespace ActorPhysics.Client.Control;
 
 /// <summary>How a change of the cluster ended.</summary>
@@ -28,4 +30,6 @@ public sealed record ControlResult(ControlOutcome Outcome, string Detail)
 {
     /// <summary>Whether the cluster is now as it was asked to be.</summary>
     public bool IsSo => Outcome is ControlOutcome.Done or ControlOutcome.Unchanged;
+
+    internal RefusalCode Code { get; init; }
 }

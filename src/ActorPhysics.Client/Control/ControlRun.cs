@@ -65,7 +65,7 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             }
             catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.Refused && command is CreateSpace or SetReplicas)
             {
-                return (null, new ControlResult(ControlOutcome.Refused, refusal.Message));
+                return (null, new ControlResult(ControlOutcome.Refused, refusal.Message) { Code = refusal.Code });
             }
             catch (RequestException failure) when (!IsOver && failure.PutOffBecause is { } reason && MaySendAgain(command, failure))
             {

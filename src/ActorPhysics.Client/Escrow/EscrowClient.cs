@@ -73,7 +73,7 @@ public sealed class EscrowClient
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(units);
         for (SpendOutcome? failed = null; ;)
         {
-            if (await TryTellHolderAsync(EscrowState.Spend(_pool, _ledger, id, units), EscrowState.TooFewRights, cancellation).ConfigureAwait(false) is { } reply)
+            if (await TryTellHolderAsync(EscrowState.Spend(_pool, _ledger, id, units), RefusalCode.TooFewRights, cancellation).ConfigureAwait(false) is { } reply)
             {
                 if (reply.Account.Held <= Reserve / 2)
                 {
@@ -167,7 +167,8 @@ public sealed class EscrowClient
             EscrowAccount grant = pool.Accounts[0];
             HolderReply? after = grant.Granted == before.Account.Granted
                 ? before
-                : await TryTellHolderAsync(EscrowState.Credit(_pool, grant), EscrowState.Restarted, cancellation).ConfigureAwait(false);
+                : await TryTellHolderAsync(EscrowState.Credit(_pool, grant), RefusalCode.GrantOfEarlierRun, cancellation)
+                    .ConfigureAwait(false);
             if (after is not null)
             {
                 return new TopUp(after.Account, grant.Held + Math.Max(0, pool.Available), Failure: null);
@@ -193,13 +194,14 @@ public sealed class EscrowClient
     private async Task<HolderReply> TellHolderAsync(CrdtUpdate update, CancellationToken cancellation) =>
         HolderReply.Decode((await _holder.UpdateAsync(update, cancellation: cancellation).ConfigureAwait(false)).Result.Span);
 
-    private async Task<HolderReply?> TryTellHolderAsync(CrdtUpdate update, string expectedRefusal, CancellationToken cancellation)
+    private async Task<HolderReply?> TryTellHolderAsync(
+        CrdtUpdate update, RefusalCode expected, CancellationToken cancellation)
     {
         try
         {
             return await TellHolderAsync(update, cancellation).ConfigureAwait(false);
         }
-        catch (RequestRefusedException refused) when (refused.Reason.EndsWith(expectedRefusal, StringComparison.Ordinal))
+        catch (RequestRefusedException refused) when (refused.Code == expected)
         {
             return null;
         }

@@ -145,5 +145,5 @@ internal sealed class ReportHandler(EntityShard shard, HostedGroup group, ByteSt
     }
 
     private void Respond(PeerAnswer answer) =>
-        group.Node.Router.Respond(token, answer.Outcome, answer.Detail, answer.Leader, (uint)answer.RetryAfter.TotalMilliseconds, answer.Result.Span);
+        group.Node.Router.Respond(token, answer);
 }

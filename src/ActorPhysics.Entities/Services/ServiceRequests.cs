@@ -14,8 +14,8 @@ internal static class ServiceRequests
     /// <exception cref="EntityException">The request is too large, or cannot be written in one of the two forms.</exception>
     public static Message ToMessage(string name, object request)
     {
-        ValueCodec codec = CodecOf(request.GetType());
-        ByteString stored = Store(request, codec);
+        ValueCodec codec = ValueCodec.OfServiceRequest(request.GetType());
+        ByteString stored = codec.EncodeEscaped(request);
         ByteString ordinary = ToOrdinaryJson(request);
         ByteString body = ServiceJson.Default.HalfPairs.Restore(ordinary, request);
         return CallBodies.Shrink(body == ordinary && (ordinary == stored || HoldsAllData(ordinary, stored, codec))
@@ -33,9 +33,9 @@ internal static class ServiceRequests
         catch (EntityException)
         {
             // A call may hold what a request to an entity may not, such as null in a string that is not nullable.
-            object request = CodecOf(type).Decode(stored.Span)!;
+            object request = ValueCodec.OfServiceRequest(type).Decode(stored.Span)!;
             JsonElement written = JsonElement.Parse(stored.Span);
-            if (IsPartOf(written, JsonElement.Parse(CodecOf(type).Encode(request).Span))
+            if (IsPartOf(written, JsonElement.Parse(ValueCodec.OfServiceRequest(type).Encode(request).Span))
                 || IsPartOf(written, JsonElement.Parse(ToOrdinaryJson(request).Span)))
             {
                 return request;
@@ -66,23 +66,6 @@ internal static class ServiceRequests
             : throw new EntityException(EntityFailure.TooLarge, $"{Subject()} has {bytes} bytes of JSON, and the limit is {Limit}.");
 
         string Subject() => $"The request {TypeShape.NameOf(request.GetType())}";
-    }
-
-    /// <summary>This role writes every member, also one that has its default.</summary>
-    private static ValueCodec CodecOf(Type request) => ValueCodec.Of(request, JsonRole.Reply);
-
-    /// <summary>The codec names a value by its role, and a call borrows that of a reply.</summary>
-    private static ByteString Store(object request, ValueCodec codec)
-    {
-        const string Role = "The reply ";
-        try
-        {
-            return codec.EncodeEscaped(request);
-        }
-        catch (EntityException fault) when (fault.Message.StartsWith(Role, StringComparison.Ordinal))
-        {
-            throw new EntityException(fault.Failure, $"The request {fault.Message[Role.Length..]}", fault.InnerException);
-        }
     }
 
     private static bool HoldsAllData(ByteString ordinary, ByteString stored, ValueCodec codec)

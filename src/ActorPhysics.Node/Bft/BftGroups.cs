@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Bft;
 using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Actors.Requests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -51,9 +52,9 @@ internal sealed class BftGroups(NodeCore node)
         {
             node.Router.Respond(token, ResponseOutcome.BadRequest, "the signed request is malformed");
         }
-        else if (Submit(requester, member, signed, token) is var (outcome, reason))
+        else if (Submit(requester, member, signed, token) is { } refusal)
         {
-            node.Router.Respond(token, outcome, reason);
+            node.Router.Respond(token, refusal.Outcome, refusal.Detail, code: refusal.Code);
         }
     }
 
@@ -66,36 +67,40 @@ internal sealed class BftGroups(NodeCore node)
             && driver.Executor.State.Commands.Validate(command) is null && driver.Executor.State.Commands.MayGrow(command));
 
     /// <returns>Null if the member took the request.</returns>
-    private (ResponseOutcome Outcome, string Reason)? Submit(Requester requester, HostedBftMember member, SignedRequest request, RequestToken token)
+    private RequestRefusal? Submit(Requester requester, HostedBftMember member, SignedRequest request, RequestToken token)
     {
         if (requester.Access?.Require(request.IsKeyChange ? AccessRole.Admin : HasCommand(request, _ => true) ? AccessRole.Write : AccessRole.Read, group: member.Name) is { } denial)
         {
-            return (ResponseOutcome.NotAuthorized, denial);
+            return new(ResponseOutcome.NotAuthorized, denial);
         }
 
         if (member.Driver is not { } driver)
         {
-            return (ResponseOutcome.Unavailable, member.StoppedBecause ?? "the member is being recovered");
+            return new(ResponseOutcome.Unavailable, member.StoppedBecause ?? "the member is being recovered");
         }
 
         if (driver.Bar is { } bar)
         {
-            return (ResponseOutcome.Unavailable, $"{node.Id} {bar}");
+            return new(ResponseOutcome.Unavailable, $"{node.Id} {bar}");
         }
 
         if (member.QuotaReached is { } quota && member.Keys.Rules.IsValid(request) && MayGrow(driver, request))
         {
-            return (ResponseOutcome.BadRequest, QuotaRefusal.Of(quota));
+            return new(ResponseOutcome.BadRequest, QuotaRefusal.Of(quota)) { Code = RefusalCode.QuotaReached };
         }
 
         return driver.Submit(request, Answer) switch
         {
             RequestAdmission.Accepted => null,
-            RequestAdmission.TooLarge => (ResponseOutcome.TooLarge, "the request is larger than limits.max-command-bytes"),
-            RequestAdmission.Stale => (ResponseOutcome.NotAuthorized, "the signed request has expired: the client's clock must be within four minutes of the members'"),
-            RequestAdmission.Full => (ResponseOutcome.Overloaded, driver.Stall ?? "too many requests wait for a block"),
-            _ when request.IsKeyChange => (ResponseOutcome.NotAuthorized, "the key change lacks a quorum of approvals, or another change came first"),
-            _ => (ResponseOutcome.NotAuthorized, member.Keys.HasClient(request.Client)
+            RequestAdmission.TooLarge => new(ResponseOutcome.TooLarge, "the request is larger than limits.max-command-bytes"),
+            RequestAdmission.Stale => new(
+                ResponseOutcome.NotAuthorized,
+                "the signed request has expired: the client's clock must be within four minutes of the members'"),
+            RequestAdmission.Full => new(ResponseOutcome.Overloaded, driver.Stall ?? "too many requests wait for a block"),
+            _ when request.IsKeyChange => new(
+                ResponseOutcome.NotAuthorized,
+                "the key change lacks a quorum of approvals, or another change came first"),
+            _ => new(ResponseOutcome.NotAuthorized, member.Keys.HasClient(request.Client)
                 ? "the signature does not verify: the client has other public keys than the members"
                 : "the client's signing key is not listed as a client in the group's public keys"),
         };

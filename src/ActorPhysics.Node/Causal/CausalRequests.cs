@@ -118,7 +118,7 @@ internal sealed class CausalRequests(NodeCore node)
         }
         else if (asked.Call.Replicas > 0 && hosted.QuotaReached is { } quota && MayGrow(asked.Call))
         {
-            node.Router.Respond(token, ResponseOutcome.Refused, QuotaRefusal.Of(quota));
+            node.Router.Respond(token, ResponseOutcome.Refused, QuotaRefusal.Of(quota), code: RefusalCode.QuotaReached);
         }
         else
         {

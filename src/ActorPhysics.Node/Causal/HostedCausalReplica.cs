@@ -110,7 +110,7 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : Atta
                 break;
             case CausalEffect.Refuse refuse:
                 _open.Remove(refuse.Request);
-                Node.Router.Respond(refuse.Request, OutcomeOf(refuse.Kind), refuse.Reason);
+                Node.Router.Respond(refuse.Request, OutcomeOf(refuse.Kind), refuse.Reason, code: CodeOf(refuse.Kind));
                 break;
             default:
                 throw new ArgumentException($"{response.GetType().Name} is no response", nameof(response));
@@ -151,6 +151,13 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : Atta
         CausalRefusal.Behind => ResponseOutcome.TooStale,
         CausalRefusal.Unconfirmed => ResponseOutcome.Unknown,
         _ => ResponseOutcome.Refused,
+    };
+
+    private static RefusalCode CodeOf(CausalRefusal refusal) => refusal switch
+    {
+        CausalRefusal.TooFewRights => RefusalCode.TooFewRights,
+        CausalRefusal.GrantOfEarlierRun => RefusalCode.GrantOfEarlierRun,
+        _ => RefusalCode.None,
     };
 
     private MemberCapture Capture(CausalHistory history)

@@ -147,7 +147,8 @@ internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunna
         if (refusal is not null)
         {
             var retryAfter = TimeSpan.FromMilliseconds(RefusalTerms.RetryAfterMs(refusal));
-            End(token, new PeerAnswer(refusal.Outcome, refusal.Result, refusal.Detail) { Leader = refusal.Leader, RetryAfter = retryAfter });
+            var answer = new PeerAnswer(refusal.Outcome, refusal.Result, refusal.Detail);
+            End(token, answer with { Leader = refusal.Leader, RetryAfter = retryAfter, Code = refusal.Code });
         }
     }
 

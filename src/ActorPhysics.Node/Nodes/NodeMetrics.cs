@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
@@ -77,11 +76,11 @@ public sealed class NodeMetrics : IDisposable
 
     internal void RequestRefused(Refusal reason) => CountRefusal(Enum.GetName(reason));
 
-    internal void Responded(ResponseOutcome outcome, string detail)
+    internal void Responded(ResponseOutcome outcome, RefusalCode code)
     {
         if (outcome != ResponseOutcome.Ok)
         {
-            CountRefusal(QuotaRefusal.Is(detail) ? "Quota" : Enum.GetName(outcome));
+            CountRefusal(code == RefusalCode.QuotaReached ? "Quota" : Enum.GetName(outcome));
         }
     }
 

@@ -38,8 +38,15 @@ internal sealed class QueuedReplies(RequestRouter router, GroupLoop loop) : IReq
 
     public void TransferCompleted(RequestToken request, LeaderHint leader) => loop.RunOnNode(() => router.TransferCompleted(request, leader));
 
-    public void Respond(RequestToken request, ResponseOutcome outcome, string detail, LeaderHint leader, uint retryAfterMs, ReadOnlySpan<byte> result) =>
-        loop.Output.Add(copy => router.Respond(request, outcome, detail, leader, retryAfterMs, copy), result);
+    public void Respond(
+        RequestToken request,
+        ResponseOutcome outcome,
+        string detail,
+        LeaderHint leader,
+        uint retryAfterMs,
+        ReadOnlySpan<byte> result,
+        RefusalCode code) =>
+        loop.Output.Add(copy => router.Respond(request, outcome, detail, leader, retryAfterMs, copy, code), result);
 
     public void Respond(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof)
     {

@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Levels;
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.StateMachines;
@@ -202,7 +203,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         int bytes = response.Result.Length;
         if (!TryDefer(request, bytes, mustWait: false) && Complete(request, bytes) is { } requester)
         {
-            node.Metrics.Responded(response.Outcome, detail: "");
+            node.Metrics.Responded(response.Outcome, response.Code);
             requester.Respond(response, proof);
             FlowControl.OnSent(requester, bytes);
         }
@@ -246,25 +247,47 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public void TransferCompleted(RequestToken request, LeaderHint leader) => Respond(request, ResponseOutcome.Ok, "", leader);
 
     /// <summary>Ends a request with a response that has no coordinate.</summary>
-    public void Respond(RequestToken request, ResponseOutcome outcome, string detail, LeaderHint leader = default, uint retryAfterMs = 0, ReadOnlySpan<byte> result = default)
+    public void Respond(
+        RequestToken request,
+        ResponseOutcome outcome,
+        string detail,
+        LeaderHint leader = default,
+        uint retryAfterMs = 0,
+        ReadOnlySpan<byte> result = default,
+        RefusalCode code = default)
     {
         if (GroupLoop.Current is { } loop)
         {
-            new QueuedReplies(this, loop).Respond(request, outcome, detail, leader, retryAfterMs, result);
+            new QueuedReplies(this, loop).Respond(request, outcome, detail, leader, retryAfterMs, result, code);
             return;
         }
 
-        node.Metrics.Responded(outcome, detail);
-        Send(request, outcome, detail, leader, retryAfterMs, result);
+        node.Metrics.Responded(outcome, code);
+        Send(request, outcome, detail, leader, retryAfterMs, result, code);
     }
 
-    private void Send(RequestToken request, ResponseOutcome outcome, string detail, LeaderHint leader, uint retryAfterMs, ReadOnlySpan<byte> result = default)
+    /// <summary>Ends a request with an answer that another has got, without its coordinate.</summary>
+    public void Respond(RequestToken request, PeerAnswer answer)
+    {
+        uint afterMs = (uint)answer.RetryAfter.TotalMilliseconds;
+        Respond(request, answer.Outcome, answer.Detail, answer.Leader, afterMs, answer.Result.Span, answer.Code);
+    }
+
+    private void Send(
+        RequestToken request,
+        ResponseOutcome outcome,
+        string detail,
+        LeaderHint leader,
+        uint retryAfterMs,
+        ReadOnlySpan<byte> result = default,
+        RefusalCode code = default)
     {
         Requester? requester = Complete(request);
         requester?.Respond(new ClientResponse
         {
             RequestId = new RequestId(request.Request),
             Outcome = outcome,
+            Code = code,
             Result = result,
             RetryAfterMs = retryAfterMs,
             LeaderNode = leader.Node,
@@ -375,7 +398,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         {
             if (node.Catalog.ObjectionTo(order) is { } objection)
             {
-                return new RequestRefusal(ResponseOutcome.BadRequest, objection) { Result = Encoding.UTF8.GetBytes(objection) };
+                return new RequestRefusal(ResponseOutcome.BadRequest, objection)
+                {
+                    Result = Encoding.UTF8.GetBytes(objection),
+                    Code = RefusalCode.NoDiskStorage,
+                };
             }
 
             if (order is SetReplicas set && RefusalOf(set, group) is { } held)
@@ -438,6 +465,9 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         return null;
     };
 
-    private void Refuse(RequestToken request, RequestRefusal refusal) =>
-        Respond(request, refusal.Outcome, refusal.Detail, refusal.Leader, RefusalTerms.RetryAfterMs(refusal), refusal.Result.Span);
+    private void Refuse(RequestToken request, RequestRefusal refusal)
+    {
+        uint afterMs = RefusalTerms.RetryAfterMs(refusal);
+        Respond(request, refusal.Outcome, refusal.Detail, refusal.Leader, afterMs, refusal.Result.Span, refusal.Code);
+    }
 }

@@ -22,6 +22,12 @@ internal enum CausalRefusal
 
     /// <summary>The update was applied, but too few replicas confirmed it in time.</summary>
     Unconfirmed,
+
+    /// <summary>The holder of an escrow pool has fewer rights than the spend needs.</summary>
+    TooFewRights,
+
+    /// <summary>The grant of escrow rights is for an earlier run of the holder.</summary>
+    GrantOfEarlierRun,
 }
 
 /// <summary>What a <see cref="CausalReplica"/> asks its host to do.</summary>

@@ -227,9 +227,9 @@ internal sealed class CausalReplica
         {
             Refuse(call, CausalRefusal.Invalid, $"the update asks for {call.Replicas} replicas, and '{Space.Name}' has {members}");
         }
-        else if (!History.Store.TryPrepare(call.Payload.Span, context, out byte[] delta, out byte[] result, out string? refusal))
+        else if (!History.Store.TryPrepare(call.Payload.Span, context, out byte[] delta, out byte[] result, out var refusal))
         {
-            WhenDurable(SizeOf(call), () => Refuse(call, CausalRefusal.Invalid, refusal!));
+            WhenDurable(SizeOf(call), () => Refuse(call, refusal.Kind, refusal.Reason));
         }
         else if (delta.Length > _options.MaxDeltaBytes)
         {

@@ -5,7 +5,8 @@ namespace ActorPhysics.Protocol.Crdts;
 /// <summary>A counter. Combined parts take the latest of their dots, so a delete never removes an increment that it did not see.</summary>
 internal sealed class CounterState(string type) : AccumulatorState<Int128>(type)
 {
-    public override string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
+    public override UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
     {
         if (update.Operation != CrdtOperation.Increment)
         {

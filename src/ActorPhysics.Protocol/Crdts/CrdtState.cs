@@ -19,7 +19,8 @@ internal abstract class CrdtState(string type)
     public virtual string? Problem => null;
 
     /// <summary>Writes the update's delta, or returns why it is refused. It changes nothing.</summary>
-    public abstract string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result);
+    public abstract UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result);
 
     public abstract void Apply(Dot dot, ref CrdtReader delta);
 

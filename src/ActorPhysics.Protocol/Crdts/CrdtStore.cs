@@ -45,7 +45,12 @@ internal sealed class CrdtStore
 
     /// <summary>Changes nothing. The caller applies the delta before it prepares the next.</summary>
     /// <param name="result">For the client, once the delta is durable. That of a delete is one byte: 1 if the value existed.</param>
-    public bool TryPrepare(ReadOnlySpan<byte> update, in UpdateContext context, out byte[] delta, out byte[] result, [NotNullWhen(false)] out string? refusal)
+    public bool TryPrepare(
+        ReadOnlySpan<byte> update,
+        in UpdateContext context,
+        out byte[] delta,
+        out byte[] result,
+        [NotNullWhen(false)] out UpdateRefusal? refusal)
     {
         var writer = new CrdtWriter();
         result = [];
@@ -166,7 +171,8 @@ internal sealed class CrdtStore
         }
     }
 
-    private string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
+    private UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
     {
         Slot slot = Find(update.Path, out string? refusal) ?? new Slot(update.Path[^1]);
         refusal = RefusalOf(update.Path) ?? _types.RefusalOf(update.Type) ?? refusal

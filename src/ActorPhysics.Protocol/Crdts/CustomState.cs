@@ -15,7 +15,8 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
 
     public override string? Problem => Attempt(crdt => _answer = crdt.Encode(Joined(crdt)));
 
-    public override string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
+    public override UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
     {
         Dot dot = context.Dot;
         (List<Part> stable, Part? last) = PartsToCombine(context);

@@ -20,7 +20,8 @@ internal sealed class MapState(CrdtRegistry types) : CrdtState(CrdtTypes.Map)
     /// <summary>Records an update of a field.</summary>
     public void Touch(Dot dot) => _writers = _writers.With(dot);
 
-    public override string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result) => Unsupported(update);
+    public override UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result) => Unsupported(update);
 
     public override void Apply(Dot dot, ref CrdtReader delta) => throw new FormatException("A map has no delta.");
 

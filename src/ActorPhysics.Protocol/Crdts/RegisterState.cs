@@ -14,7 +14,8 @@ internal sealed class RegisterState(string type) : CrdtState(type)
 
     private bool IsFlag => Type == CrdtTypes.Flag;
 
-    public override string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
+    public override UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
     {
         if (IsFlag ? update.Operation is not (CrdtOperation.Enable or CrdtOperation.Disable) : update.Operation != CrdtOperation.Assign)
         {

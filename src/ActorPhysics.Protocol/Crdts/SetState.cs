@@ -10,7 +10,8 @@ internal sealed class SetState(string type) : CrdtState(type)
 
     public override bool IsLive => _writers.Length > 0;
 
-    public override string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
+    public override UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
     {
         bool isAdd = update.Operation == CrdtOperation.Add;
         if (!isAdd && (update.Operation != CrdtOperation.Remove || Type == CrdtTypes.GrowOnlySet))

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
 
 namespace ActorPhysics.Protocol.Escrow;
@@ -9,8 +10,12 @@ namespace ActorPhysics.Protocol.Escrow;
 /// </summary>
 internal sealed class EscrowState() : CrdtState(CrdtTypes.Escrow)
 {
-    public const string TooFewRights = "This holder has too few rights.";
-    public const string Restarted = "The grant is for an earlier run of this holder.";
+    // Clients of release 0.6.0 know these two refusals by their words.
+    private static readonly UpdateRefusal TooFewRights =
+        new("This holder has too few rights.", CausalRefusal.TooFewRights);
+
+    private static readonly UpdateRefusal Restarted =
+        new("The grant is for an earlier run of this holder.", CausalRefusal.GrantOfEarlierRun);
 
     /// <summary>How many of its latest spend ids an account keeps.</summary>
     public const int RememberedSpends = 65_536;
@@ -30,13 +35,14 @@ internal sealed class EscrowState() : CrdtState(CrdtTypes.Escrow)
 
     public static CrdtUpdate Release(string pool, GroupId ledger, long keep) => new(pool, CrdtTypes.Escrow, CrdtOperation.Release) { Target = ledger.Value, Amount = keep };
 
-    public override string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
+    public override UpdateRefusal? Prepare(
+        CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
     {
         Entry? own = _entries.GetValueOrDefault(context.Run);
         EscrowAccount account = own?.Account ?? new EscrowAccount(context.Run, context.Member, 0, 0, 0);
         long spentBefore = update.Operation == CrdtOperation.Spend ? UnitsOf(update.Element) : 0;
         bool isSpend = update.Operation == CrdtOperation.Spend && spentBefore == 0;
-        string? refusal = update.Operation switch
+        UpdateRefusal? refusal = update.Operation switch
         {
             < CrdtOperation.Open => Unsupported(update),
             _ when update.Path.Length > 1 => "An escrow pool cannot be a field of a map.",

@@ -60,7 +60,10 @@ public abstract class StoredCodec
     /// <exception cref="NotSupportedException">A migration step is declared wrongly.</exception>
     public string? Problem => _problem.Value;
 
-    private string Subject => $"The {Role.ToString().ToLowerInvariant()} {TypeShape.NameOf(Type)}";
+    /// <summary>What messages call the value.</summary>
+    protected virtual string Noun => Role.ToString().ToLowerInvariant();
+
+    private string Subject => $"The {Noun} {TypeShape.NameOf(Type)}";
 
     /// <summary>The exception that all methods throw for a value or document that they refuse.</summary>
     public abstract Exception Fail(CodecFailure failure, string message, Exception? cause = null);

@@ -53,6 +53,8 @@ public ref struct ClientResponse
     /// <summary>For bounded staleness: how old the proof was when the read arrived, at least 1; 0 if there is none.</summary>
     public ulong ProofAgeMs { readonly get; init; }
 
+    internal RefusalCode Code { readonly get; init; }
+
     /// <summary>The leader could not decode the command and did not log it. An earlier attempt that got no answer may still take effect.</summary>
     public readonly bool IsUndecodable => Outcome == ResponseOutcome.BadRequest && !Result.IsEmpty;
 
@@ -98,6 +100,7 @@ public ref struct ClientResponse
             sink.UInt64(12, message.KnownLagEntries);
             sink.Bytes(13, message.Token);
             sink.UInt64(14, message.ProofAgeMs);
+            sink.UInt64(15, (ulong)message.Code);
         }
 
         private static void EncodeCoordinate<TSink>(ref TSink sink, int field, in Coordinate coordinate)
@@ -139,6 +142,7 @@ public ref struct ClientResponse
         private ulong _knownLagEntries;
         private ReadOnlySpan<byte> _token;
         private ulong _proofAgeMs;
+        private RefusalCode _code;
 
         public void Take(int field, ref ProtoReader reader)
         {
@@ -158,6 +162,7 @@ public ref struct ClientResponse
                 case 12: _knownLagEntries = reader.UInt64(); break;
                 case 13: _token = reader.Bytes(); break;
                 case 14: _proofAgeMs = reader.UInt64(); break;
+                case 15: _code = (RefusalCode)reader.Int32(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -180,6 +185,7 @@ public ref struct ClientResponse
             KnownLagEntries = _knownLagEntries,
             Token = _token,
             ProofAgeMs = _proofAgeMs,
+            Code = _code,
         };
 
         private void TakeLeader(ref ProtoReader parent)

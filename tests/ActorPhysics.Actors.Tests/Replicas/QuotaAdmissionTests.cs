@@ -118,7 +118,8 @@ public sealed class QuotaAdmissionTests
     private void AssertRefused(in CommandView command)
     {
         Assert.False(_world.Actor.TryOfferCommand(new RequestToken(1, 1), command, out Rejection? rejection));
-        Assert.Equal(new Rejection("Quota reached: no room. Reads and deletes still work."), rejection);
+        const string Reason = "Quota reached: no room. Reads and deletes still work.";
+        Assert.Equal(new Rejection(Reason) { Code = Wire.Requests.RefusalCode.QuotaReached }, rejection);
     }
 
     private sealed class ScriptedCapacity : INodeCapacity

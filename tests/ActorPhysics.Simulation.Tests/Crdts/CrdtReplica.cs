@@ -18,14 +18,14 @@ internal sealed class CrdtReplica(ulong origin, CrdtRegistry? types = null)
     public string? Try(byte[] update, ulong time = 0)
     {
         var dot = new Dot(origin, _sequence + 1);
-        if (Store.TryPrepare(update, new UpdateContext(dot, time, origin, origin), out byte[] delta, out _, out string? refusal))
+        if (Store.TryPrepare(update, new UpdateContext(dot, time, origin, origin), out byte[] delta, out _, out var refusal))
         {
             _sequence++;
             Store.Apply(dot, delta);
             Log.Add((dot, delta));
         }
 
-        return refusal;
+        return refusal?.Reason;
     }
 
     public CrdtReplica Do(params IEnumerable<CrdtUpdate> updates)

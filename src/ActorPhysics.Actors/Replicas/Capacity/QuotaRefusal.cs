@@ -1,11 +1,7 @@
 namespace ActorPhysics.Actors.Replicas.Capacity;
 
-/// <summary>How every kind of replica refuses growth. The wire has no outcome of its own for that.</summary>
+/// <summary>The words in which every kind of replica refuses growth.</summary>
 internal static class QuotaRefusal
 {
-    private const string Prefix = "Quota reached: ";
-
-    public static string Of(string quota) => $"{Prefix}{quota}. Reads and deletes still work.";
-
-    public static bool Is(string detail) => detail.StartsWith(Prefix, StringComparison.Ordinal);
+    public static string Of(string quota) => $"Quota reached: {quota}. Reads and deletes still work.";
 }
