@@ -5,7 +5,6 @@ using ActorPhysics.Hosting.Storage;
 using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
-using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka.Configuration;
 
@@ -22,6 +21,7 @@ internal static class DataDirectory
     public static Config AddTo(Config config, string path)
     {
         bool IsSet(string key) => config.GetString(key) is { Length: > 0 } value && value != PhysicsSettings.SharedReference.GetString(key);
+        Config With(string key, string value) => ConfigValues.Of((key, value)).WithFallback(config);
 
         string folder = FullPathOf(path);
         bool isSqlite = config.GetString($"{PluginDatabase.Journal}.provider-name")?.StartsWith("SQLite", StringComparison.OrdinalIgnoreCase) ?? true;
@@ -31,13 +31,13 @@ internal static class DataDirectory
             throw new PhysicsConfigurationException($"DataDirectory and {other} both say where the node's files are. Keep one of the two.");
         }
 
-        config = $"{LogKey} = {Quote(folder)}" + config;
+        config = With(LogKey, folder);
         if (isSqlite && config.GetString("actorphysics.persistence.journal") is null or PluginDatabase.Journal or WalSettings.Plugin)
         {
-            return $"{DatabaseKey} = {Quote(ConnectionTo(Path.Combine(folder, SqliteFile)))}" + config;
+            return With(DatabaseKey, ConnectionTo(Path.Combine(folder, SqliteFile)));
         }
 
-        return IsSet(StoreKey) ? config : $"{StoreKey} = {Quote(Path.Combine(folder, NodeStorage.StoreFolder))}" + config;
+        return IsSet(StoreKey) ? config : With(StoreKey, Path.Combine(folder, NodeStorage.StoreFolder));
     }
 
     /// <summary>Creates the folder, if the system has the option.</summary>

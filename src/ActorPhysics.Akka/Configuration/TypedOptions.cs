@@ -1,11 +1,13 @@
 using ActorPhysics.Akka.Leases;
 using ActorPhysics.Hosting.Configuration;
 using Akka.Configuration;
-using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka.Configuration;
 
-/// <summary>Turns <see cref="ActorPhysicsOptions"/> into HOCON, which is then validated like any other.</summary>
+/// <summary>
+/// Lays <see cref="ActorPhysicsOptions"/> over the actor system's configuration, where Akka and its plugins read them
+/// too. They are then validated like any other setting.
+/// </summary>
 internal static class TypedOptions
 {
     public const int ConfigGroup = 1000;
@@ -25,65 +27,71 @@ internal static class TypedOptions
             ? [.. options.Nodes.Select((address, index) => (index + 1L, address)).Where(node => node.address != RemovedNode)]
             : [(self, options.Address ?? RemotingAddress(application))];
         int founders = FoundersOf(options);
-        string members = string.Join(", ", Enumerable.Range(1, founders));
         bool hasGroups = options.HasGroups;
         (string Name, string Machine, long Id)[] groups = hasGroups ? [.. options.Groups, ("config", ConfigSettings.MachineName, ConfigGroup)] : [];
         var restore = RestoreSettings.Of(options, application);
-        (string Key, string? Value)[] settings =
+        (string Key, object? Value)[] settings =
         [
-            ("cluster.id", Text(restore?.ClusterId ?? options.ClusterId)),
-            ("cluster.restore-from", Text(restore?.Folder)),
-            ("cluster.restore-to", Text(options.RestoreTo is "" ? null : options.RestoreTo)),
-            ("cluster.restore-held", Switch(options.RestoreHeld)),
-            ("cluster.restore-erased", Switch(options.RestoreErased)),
-            ("archive.address", Text(options.Archive)),
+            ("cluster.id", restore?.ClusterId ?? options.ClusterId),
+            ("cluster.restore-from", restore?.Folder),
+            ("cluster.restore-to", options.RestoreTo is "" ? null : options.RestoreTo),
+            ("cluster.restore-held", options.RestoreHeld),
+            ("cluster.restore-erased", options.RestoreErased),
+            ("archive.address", options.Archive),
             ("archive.retention", options.ArchiveRetentionDays is { } days ? $"{days} d" : null),
-            ("cluster.needs-all-founders", Switch(options.NeedsAllFounders)),
-            ("cluster.keep-founding", Text(options.KeepFounding)),
-            ("cluster.discovery", Text(options.DiscoveryService)),
-            ("cluster.nodes", List(nodes, node => $"id = {node.Id}, address = {Quote(node.Address)}")),
-            ("node.id", options.NodeId is null ? null : $"{self}"),
-            ("node.takes-replicas", Switch(options.TakesReplicas)),
-            ("node.zone", Text(options.Zone)),
-            ("node.independent", Switch(options.IsIndependent)),
-            ("node.client-address", Text(options.ClientAddress)),
-            ("node.direct-link", Switch(options.DirectLink)),
-            ("node.stays-in-minority", Switch(options.StaysInMinority)),
-            ("node.needs-remote-tls", Switch(options.NeedsRemoteTls)),
-            ("node.loops", options.Loops?.ToString(System.Globalization.CultureInfo.InvariantCulture)),
-            ("entities.handlers-on-nodes-only", Switch(options.HandlersOnNodesOnly)),
-            ("entities.local-reads", Switch(options.LocalReads)),
+            ("cluster.needs-all-founders", options.NeedsAllFounders),
+            ("cluster.keep-founding", options.KeepFounding),
+            ("cluster.discovery", options.DiscoveryService),
+            ("cluster.nodes", List(nodes, node => ConfigValues.Of(("id", node.Id), ("address", node.Address)))),
+            ("node.id", options.NodeId),
+            ("node.takes-replicas", options.TakesReplicas),
+            ("node.zone", options.Zone),
+            ("node.independent", options.IsIndependent),
+            ("node.client-address", options.ClientAddress),
+            ("node.direct-link", options.DirectLink),
+            ("node.stays-in-minority", options.StaysInMinority),
+            ("node.needs-remote-tls", options.NeedsRemoteTls),
+            ("node.loops", options.Loops),
+            ("entities.handlers-on-nodes-only", options.HandlersOnNodesOnly),
+            ("entities.local-reads", options.LocalReads),
             ("effects.drain-timeout", options.DrainSeconds is { } seconds ? $"{seconds} s" : null),
-            ("http.address", Text(options.HttpAddress)),
-            ("http.dashboard-token", Text(options.DashboardToken)),
-            ("http.always-tls", options is { Tls: not null, HttpAddress: not null } ? "on" : null),
-            ("transport.tls.enabled", options.Tls is null ? null : "on"),
-            ("transport.tls.certificate", Text(options.Tls?.Certificate)),
-            ("transport.tls.key", Text(options.Tls?.Key)),
-            ("transport.tls.ca", Text(options.Tls?.Ca)),
-            ("transport.tls.node-name-pattern", Text(options.Tls?.NodeNamePattern)),
-            ("access.grants", List<string>([.. options.Tls?.Admins ?? []], client => $"client = {Quote(client)}, role = admin")),
-            ("journal.connection-string", Text(options.ConnectionString)),
-            ("journal.provider-name", Text(options.ProviderName)),
-            ("persistence.journal", options.Journal is { } kind ? Quote(kind == PhysicsJournalKind.Wal ? Wal.WalSettings.Plugin : Persistence.PluginDatabase.Journal) : null),
-            ("wal.dir", Text(options.WalDirectory)),
-            ("config.group", hasGroups ? $"{ConfigGroup}" : null),
-            ("config.auto-grow", Switch(options.AutoGrow)),
-            ("config.auto-split", Switch(options.AutoSplit)),
-            ("groups", List(groups, group => $"id = {group.Id}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)}, members = [{members}]")),
-            ("spaces", List(options.Spaces, space =>
-                (options.CausalSpaces.Contains(space.Name) ? "mode = causal, " : "")
-                + (space.Replicas is null && founders < DefaultVoters ? "grows = on, " : "")
-                + $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
+            ("http.address", options.HttpAddress),
+            ("http.dashboard-token", options.DashboardToken),
+            ("http.always-tls", options is { Tls: not null, HttpAddress: not null } ? true : null),
+            ("transport.tls.enabled", options.Tls is null ? null : true),
+            ("transport.tls.certificate", options.Tls?.Certificate),
+            ("transport.tls.key", options.Tls?.Key),
+            ("transport.tls.ca", options.Tls?.Ca),
+            ("transport.tls.node-name-pattern", options.Tls?.NodeNamePattern),
+            ("access.grants", List(options.Tls?.Admins ?? [], AdminGrantOf)),
+            ("journal.connection-string", options.ConnectionString),
+            ("journal.provider-name", options.ProviderName),
+            ("persistence.journal", PluginOf(options.Journal)),
+            ("wal.dir", options.WalDirectory),
+            ("config.group", hasGroups ? ConfigGroup : null),
+            ("config.auto-grow", options.AutoGrow),
+            ("config.auto-split", options.AutoSplit),
+            ("groups", List(groups, group => GroupOf(group, founders))),
+            ("spaces", List(options.Spaces, space => ConfigValues.Of(
+                ("mode", options.CausalSpaces.Contains(space.Name) ? "causal" : null),
+                ("grows", space.Replicas is null && founders < DefaultVoters ? true : null),
+                ("name", space.Name),
+                ("machine", space.Machine),
+                ("shards", space.Shards),
+                ("replicas", space.Replicas ?? Math.Min(founders, DefaultVoters))))),
         ];
-        Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
+        Config config = ConfigValues.Of(settings.Select(setting => ($"actorphysics.{setting.Key}", setting.Value)))
+            .WithFallback(application);
         config = options.DataDirectory is { } folder ? DataDirectory.AddTo(config, folder) : config;
-        config = Switch(options.Tls?.CoversRemoting) is { } ssl ? $"{Tcp}.enable-ssl = {ssl}" + config : config;
+        config = ConfigValues.Of(($"{Tcp}.enable-ssl", options.Tls?.CoversRemoting)).WithFallback(config);
         config = options.LeaseGroup is { } leases ? WithLeases(config, leases) : config;
 
         // With Akka's default on Linux, a node that is started twice shares its port and fences the running one.
         // With passive connections, a restarted node may never hear a peer that dialled it at the same moment.
-        return WithRemoting(config, self).WithFallback($"{Tcp} {{ maximum-frame-size = 4 MiB, tcp-reuse-addr = off }}\nakka.remote.use-passive-connections = off");
+        return WithRemoting(config, self).WithFallback(ConfigValues.Of(
+            ($"{Tcp}.maximum-frame-size", "4 MiB"),
+            ($"{Tcp}.tcp-reuse-addr", false),
+            ("akka.remote.use-passive-connections", false)));
     }
 
     public static int FoundersOf(ActorPhysicsOptions options) => options.Founders ?? Math.Clamp(options.Nodes.Count, 1, DefaultVoters);
@@ -135,18 +143,26 @@ internal static class TypedOptions
         select $"{prefix}{option.Name} {problem}").FirstOrDefault();
 
     // An empty use-lease is Akka's default, which earlier calls on the builder may have added.
-    public static Config WithLeases(Config config, string group) => string.Concat(
-        ((string[])["akka.cluster.singleton.use-lease", "akka.cluster.sharding.use-lease"])
-            .Where(key => string.IsNullOrEmpty(config.GetString(key)))
-            .Select(key => $"{key} = {Quote(PhysicsLease.ConfigPath)}\n")
-            .Append($"{PhysicsLease.ConfigPath}.group = {Quote(group)}")) + config;
+    public static Config WithLeases(Config config, string group)
+    {
+        (string, object?) Use(string key) =>
+            (key, string.IsNullOrEmpty(config.GetString(key)) ? PhysicsLease.ConfigPath : null);
+
+        return ConfigValues.Of(
+            Use("akka.cluster.singleton.use-lease"),
+            Use("akka.cluster.sharding.use-lease"),
+            ($"{PhysicsLease.ConfigPath}.group", group)).WithFallback(config);
+    }
 
     private static Config WithRemoting(Config config, long self)
     {
         Config? own = config.GetValue("actorphysics.cluster.nodes")?.GetArray().Select(node => node.ToConfig()).FirstOrDefault(node => node.GetString("id") == $"{self}");
         bool hasPublicHost = config.GetString($"{Tcp}.public-hostname") is { Length: > 0 };
         return HostPort.TryParse(own?.GetString("address") ?? "", out HostPort address)
-            ? config.WithFallback($"akka.actor.provider = cluster\n{Tcp} {{ hostname = {Quote(hasPublicHost ? "0.0.0.0" : address.Host)}, port = {address.Port} }}")
+            ? config.WithFallback(ConfigValues.Of(
+                ("akka.actor.provider", "cluster"),
+                ($"{Tcp}.hostname", hasPublicHost ? "0.0.0.0" : address.Host),
+                ($"{Tcp}.port", address.Port)))
             : config;
     }
 
@@ -158,10 +174,19 @@ internal static class TypedOptions
         return $"{Setting("hostname")}:{Setting("port")}";
     }
 
-    private static string? Switch(bool? value) => value is { } isOn ? isOn ? "on" : "off" : null;
+    private static Config AdminGrantOf(string client) => ConfigValues.Of(("client", client), ("role", "admin"));
 
-    private static string? Text(string? value) => value is null ? null : Quote(value);
+    private static Config GroupOf((string Name, string Machine, long Id) group, int founders) => ConfigValues.Of(
+        ("id", group.Id), ("name", group.Name), ("machine", group.Machine), ("members", Enumerable.Range(1, founders)));
 
-    private static string? List<T>(IReadOnlyCollection<T> items, Func<T, string> fields) =>
-        items.Count == 0 ? null : $"[{string.Join(", ", items.Select(item => $"{{ {fields(item)} }}"))}]";
+    private static string? PluginOf(PhysicsJournalKind? kind) => kind switch
+    {
+        null => null,
+        PhysicsJournalKind.Wal => Wal.WalSettings.Plugin,
+        _ => Persistence.PluginDatabase.Journal,
+    };
+
+    /// <summary>An empty list is null, so that it leaves the application's list in force.</summary>
+    private static Config[]? List<T>(IEnumerable<T> items, Func<T, Config> fields) =>
+        items.Select(fields).ToArray() is [_, ..] list ? list : null;
 }
