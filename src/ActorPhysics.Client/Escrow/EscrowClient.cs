@@ -73,7 +73,9 @@ public sealed class EscrowClient
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(units);
         for (SpendOutcome? failed = null; ;)
         {
-            if (await TryTellHolderAsync(EscrowState.Spend(_pool, _ledger, id, units), RefusalCode.TooFewRights, cancellation).ConfigureAwait(false) is { } reply)
+            CrdtUpdate spend = EscrowState.Spend(_pool, _ledger, id, units);
+            if (await TryTellHolderAsync(spend, RefusalCode.TooFewRights, cancellation).ConfigureAwait(false)
+                is { } reply)
             {
                 if (reply.Account.Held <= Reserve / 2)
                 {
@@ -167,8 +169,8 @@ public sealed class EscrowClient
             EscrowAccount grant = pool.Accounts[0];
             HolderReply? after = grant.Granted == before.Account.Granted
                 ? before
-                : await TryTellHolderAsync(EscrowState.Credit(_pool, grant), RefusalCode.GrantOfEarlierRun, cancellation)
-                    .ConfigureAwait(false);
+                : await TryTellHolderAsync(
+                    EscrowState.Credit(_pool, grant), RefusalCode.GrantOfEarlierRun, cancellation).ConfigureAwait(false);
             if (after is not null)
             {
                 return new TopUp(after.Account, grant.Held + Math.Max(0, pool.Available), Failure: null);

@@ -33,7 +33,8 @@ internal sealed class HoconFiles(HoconReaderOptions options)
         }
         catch (DecoderFallbackException)
         {
-            int line = 1 + Encoding.UTF8.GetString(bytes).TakeWhile(each => each != '\uFFFD').Count(each => each == '\n');
+            string readable = Encoding.UTF8.GetString(bytes).Split('\uFFFD')[0];
+            int line = 1 + readable.AsSpan().Count('\n');
             throw new ConfigurationException(new SourceLocation(name, line), "", "the file is not UTF-8 text");
         }
     }
