@@ -13,6 +13,13 @@ internal static class NodeCopy
     public static long Replay(string path, StateMachineDefinition machine)
     {
         using var data = new StoredData();
+        Add(data, path);
+        return ReplayCheck.Run(data, machine, path);
+    }
+
+    /// <exception cref="FileNotFoundException">There is nothing at the path.</exception>
+    public static void Add(StoredData data, string path)
+    {
         if (File.Exists(path))
         {
             DatabaseCopy.TryAdd(data, path);
@@ -29,7 +36,5 @@ internal static class NodeCopy
         {
             data.TryAddFolder(path);
         }
-
-        return ReplayCheck.Run(data, machine, path);
     }
 }

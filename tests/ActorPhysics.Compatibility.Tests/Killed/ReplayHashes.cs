@@ -93,7 +93,7 @@ internal static class ReplayHashes
         }
     }
 
-    private static string Hash(ReplicatedState state)
+    public static string Hash(ReplicatedState state)
     {
         using var output = new MemoryStream();
         using ReplicatedStateCapture capture = state.Capture(configuration: default);
