@@ -34,6 +34,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly LinkMonitor _links;
     private readonly PeerOutbox _outbox;
     private readonly PeerInbox _inbox;
+    private readonly PeerReleases _releases;
     private readonly PeerCalls _calls;
     private readonly SqliteHighestQuery? _highest;
     private readonly ActorLoop _loop;
@@ -77,10 +78,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         (_settings, _setup, _rules, _findings, _started, _ended) = (settings, setup, rules, findings, started, ended);
         _loop = new ActorLoop(Self, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
+        _releases = new PeerReleases(_loop, _roster, settings, _log);
         _outbox = new PeerOutbox(_loop, _roster, settings.Cluster);
         _calls = new PeerCalls((ExtendedActorSystem)Context.System, _roster, _outbox);
         _links = new LinkMonitor(_roster, _outbox, () => _core);
-        _inbox = new PeerInbox(Context, settings, _loop, _roster, _outbox, _calls, _links, () => _core);
+        _inbox = new PeerInbox(Context, settings, _loop, _roster, _outbox, _calls, _links, _releases, () => _core);
         _highest = settings.SqliteJournal is { } file ? new SqliteHighestQuery(file) : null;
         _worker = new BackgroundWorker($"{settings.Node}/snapshots");
         _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
@@ -328,7 +330,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         NodeOptions options = _settings.Options;
         var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners, Outbox = _outbox, Threads = _threads, Highest = _highest };
         string? file = _settings.Journal == PluginDatabase.Journal ? PluginDatabase.Of(Context.System.Settings.Config, PluginDatabase.Journal).FilePath : null;
-        var network = new RemoteNetwork(_roster, _outbox, () => _core!);
+        var network = new RemoteNetwork(_roster, _outbox, _releases, () => _core!);
         var ports = new NodePorts(_threads.Loops ?? (IEventLoop)_loop, ConfigActor.Start(Context, _threads), _worker, network, replicas, registry, TimeProvider.System, new AkkaLogger(_log))
         {
             Clock = _clock,

@@ -14,7 +14,8 @@ namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>Passes consensus messages, requests and responses to the node. Each counts as coming from the node at its sender's address. Used within the node's actor.</summary>
 internal sealed class PeerInbox(
-    IActorContext context, PhysicsSettings settings, ActorLoop loop, NodeRoster roster, PeerOutbox outbox, PeerCalls calls, LinkMonitor links, Func<NodeCore?> core)
+    IActorContext context, PhysicsSettings settings, ActorLoop loop, NodeRoster roster, PeerOutbox outbox, PeerCalls calls, LinkMonitor links,
+    PeerReleases releases, Func<NodeCore?> core)
 {
     private readonly ILoggingAdapter _log = context.GetLogger();
 
@@ -33,6 +34,20 @@ internal sealed class PeerInbox(
     {
         switch (message)
         {
+            case LineParcel parcel when releases.Refuses(parcel.From):
+            case NodeRequest request when releases.Refuses(request.From):
+                break;
+            case PeerRelease answer:
+                NodeCore? node = Paused();
+                if (releases.Take(answer))
+                {
+                    node?.OnPeerConnected(answer.Node);
+                }
+
+                break;
+            case OutgoingRequests outgoing when releases.FindObjection(outgoing.Node) is { } objection:
+                Refuse(outgoing.Batch, objection);
+                break;
             case LineParcel parcel when IsFrom(parcel.From):
                 Accept(parcel);
                 break;
@@ -126,8 +141,7 @@ internal sealed class PeerInbox(
 
         NodeCore? node = Paused();
 
-        // A system of release 0.1.0 cannot say whom it succeeds.
-        bool isSuccessor = message.Cluster.Length == 0 || message.FormerAddresses.Contains(roster.TextOf(report.Node));
+        bool isSuccessor = message.FormerAddresses.Contains(roster.TextOf(report.Node));
         if (!isSuccessor && node?.Directory.IsDuplicate(report.Node, report.Address) == true)
         {
             RefuseDuplicate(report.Node, request.RequestId);
@@ -157,6 +171,18 @@ internal sealed class PeerInbox(
             _stranger = stranger;
             reason ??= $"that one is at '{roster.TextOf(claimed)}': a node that is elsewhere must be in the settings, or report to a config group";
             _log.Warning("{0}: ignoring {1}, which claims to be {2}: {3}", settings.Node, Sender.Path.Address, claimed, reason);
+        }
+    }
+
+    /// <summary>Answers this system's client in place of a peer that is too old.</summary>
+    private void Refuse(RequestBatch batch, string objection)
+    {
+        foreach (ReadOnlyMemory<byte> encoded in batch.Requests)
+        {
+            if (ClientRequest.TryRead(encoded.Span, out ClientRequest request))
+            {
+                roster.Refuse(Sender, request.RequestId, ResponseOutcome.Unavailable, objection);
+            }
         }
     }
 
@@ -193,9 +219,9 @@ internal sealed class PeerInbox(
 
     private void Accept(NodeResponse message)
     {
-        if (ClientResponse.TryRead(message.Response.Span, out ClientResponse response))
+        NodeId from = roster.Find(Sender.Path.Address);
+        if (!releases.Refuses(from) && ClientResponse.TryRead(message.Response.Span, out ClientResponse response))
         {
-            NodeId from = roster.Find(Sender.Path.Address);
             links.OnResponse(from);
             outbox.NotePeer(from, message.TakesBatches);
             Paused()?.Requests.OnResponse(from, response, message.Proof);

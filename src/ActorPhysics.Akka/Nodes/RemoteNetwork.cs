@@ -9,11 +9,13 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>Sends the node's requests over Akka.Remote.</summary>
-internal sealed class RemoteNetwork(NodeRoster roster, PeerOutbox outbox, Func<NodeCore> core) : INodeNetwork
+internal sealed class RemoteNetwork(NodeRoster roster, PeerOutbox outbox, PeerReleases releases, Func<NodeCore> core)
+    : INodeNetwork
 {
     public IEnumerable<(NodeId Peer, bool IsUp)> DirectLinks => outbox.Link?.Peers ?? [];
 
-    public bool IsConnected(NodeId node) => roster.ActorOf(node) is not null && roster.IsUp(node);
+    public bool IsConnected(NodeId node) =>
+        roster.ActorOf(node) is not null && roster.IsUp(node) && releases.FindObjection(node) is null;
 
     public void AddPeer(ClusterNodeStatus node) => roster.Learn(node.Node, node.Name, node.Address);
 
@@ -27,7 +29,8 @@ internal sealed class RemoteNetwork(NodeRoster roster, PeerOutbox outbox, Func<N
 
     public SendResult TrySend(NodeId node, in ClientRequest request)
     {
-        if (roster.ActorOf(node) is not { } peer || !roster.IsWorthAsking(node))
+        if (roster.ActorOf(node) is not { } peer || !roster.IsWorthAsking(node)
+            || releases.FindObjection(node) is not null)
         {
             return SendResult.Closed;
         }

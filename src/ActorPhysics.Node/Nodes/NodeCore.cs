@@ -263,7 +263,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         GroupPlan.ClusterOf(options.Cluster),
         options.Node.Id,
         new ProcessRun(new SystemRandomSource().NextBits() | 1),
-        $"actorphysics {typeof(NodeCore).Assembly.GetName().Version}",
+        $"{UpgradePolicy.Product} {typeof(NodeCore).Assembly.GetName().Version}",
         VersionRange.Supported);
 
     /// <summary>The replicas of all kinds.</summary>

@@ -39,6 +39,11 @@ public static class HandshakeRules
             return Refuse(GoodbyeReason.OtherCluster, $"You belong to cluster {theirs.Cluster}, this side to {ours.Cluster}.{hint}");
         }
 
+        if (theirs.IsNode && UpgradePolicy.FindObjection(theirs.Node, theirs.Software) is { } objection)
+        {
+            return Refuse(GoodbyeReason.VersionsDisjoint, objection);
+        }
+
         if (expectedNode != default && theirs.Node != expectedNode)
         {
             return Refuse(GoodbyeReason.UnexpectedNode, $"Node {expectedNode} was expected at this address, not {Speaker(theirs)}.");

@@ -57,7 +57,7 @@ public readonly record struct VersionRange(ProtocolVersion Lowest, ProtocolVersi
 /// <param name="Node">The speaker's node, or <c>default</c> for a client.</param>
 /// <param name="Client">A client's name for logs; empty for a node.</param>
 /// <param name="Run">The speaker's process run.</param>
-/// <param name="Software">Product and version, for logs.</param>
+/// <param name="Software">Product and version, by which a node that is too old is refused.</param>
 /// <param name="MaxBodyBytes">The longest frame body that the speaker accepts.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Hello(

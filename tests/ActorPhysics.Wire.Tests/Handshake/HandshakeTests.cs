@@ -37,6 +37,26 @@ public class HandshakeTests
     }
 
     [Fact]
+    public void Node_from_before_the_previous_release_is_refused_with_the_steps_to_take()
+    {
+        Hello old = Node(2) with { Software = "actorphysics 0.5.0.0" };
+        Hello client = NodeOne with { Node = default };
+        Assert.Equal(GoodbyeReason.VersionsDisjoint, Refusal(client, old));
+        Goodbye sent = Assert.IsType<HandshakeVerdict.Refused>(HandshakeRules.Judge(NodeOne, old)).Goodbye;
+
+        Assert.True(Goodbye.TryRead(Bytes(sent.WriteTo), out Goodbye? received));
+        Assert.Equal(sent, received);
+        Assert.Contains("only from 0.6.0. Stop all nodes", received.Detail, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(2ul, "actorphysics 0.6.0.0")]
+    [InlineData(2ul, "actorphysics 0.10.0.0")]
+    [InlineData(0ul, "actorphysics-client 0.5.0.0")]
+    public void Node_since_the_previous_release_and_any_client_pass(ulong node, string software) =>
+        Assert.IsType<HandshakeVerdict.Accepted>(HandshakeRules.Judge(NodeOne, Node(node) with { Software = software }));
+
+    [Fact]
     public void Node_of_another_cluster_is_refused() =>
         Assert.Equal(GoodbyeReason.OtherCluster, Refusal(NodeOne, Node(2) with { Cluster = new ClusterId(6) }));
 
@@ -103,7 +123,7 @@ public class HandshakeTests
     }
 
     private static Hello Node(ulong id) =>
-        new(Versions(1, 1), new ClusterId(5), new NodeId(id), string.Empty, new ProcessRun(id * 10), "actorphysics 0.1", 1 << 24);
+        new(Versions(1, 1), new ClusterId(5), new NodeId(id), string.Empty, new ProcessRun(id * 10), "actorphysics 0.6.0.0", 1 << 24);
 
     private static VersionRange Versions(uint lowest, uint highest) => new(new ProtocolVersion(lowest), new ProtocolVersion(highest));
 
