@@ -70,8 +70,7 @@ internal static class LiveHistory
         }
         catch (Exception failure) when (failure is RequestException or DialException)
         {
-            bool isOld = failure is RequestRefusedException { Outcome: ResponseOutcome.BadRequest };
-            Warn($"{group} at {node} is left out: {(isOld ? "the node's version does not report histories" : failure.Message)}");
+            Warn($"{group} at {node} is left out: {failure.Message}");
             return null;
         }
     }

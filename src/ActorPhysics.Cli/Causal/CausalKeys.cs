@@ -24,7 +24,7 @@ internal sealed class CausalKeys(ClusterAccess access, Option<bool> json, Option
     /// <summary>Asks a node, not the config group, which may be out of reach.</summary>
     public static async Task<bool> IsCausalAsync(ActorPhysicsClient client, string space, CancellationToken cancellation) =>
         space.Length > 0 && await new CausalSurvey(client, space) { Timeout = client.Options.RequestTimeout }
-            .FindAsync(answer => answer.Reply is not null || answer.IsOld, cancellation).ConfigureAwait(false) is { Report: not null };
+            .FindAsync(answer => answer.Reply is not null, cancellation).ConfigureAwait(false) is { Report: not null };
 
     public static JsonObject JsonOf(string key, CrdtValue value)
     {

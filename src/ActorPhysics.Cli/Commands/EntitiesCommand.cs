@@ -173,7 +173,7 @@ internal static class EntitiesCommand
         }
         catch (RequestException fault)
         {
-            Console.Error.WriteLine($"the states to rewrite are not counted; the node may run an earlier release: {fault.Message}");
+            Console.Error.WriteLine($"the states to rewrite are not counted: {fault.Message}");
             return null;
         }
     }

@@ -76,17 +76,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
 
     private async Task<RepairPlan?> PlanAsync(EntityLine line, Repair repair, CancellationToken cancellation)
     {
-        ByteString reply;
-        try
-        {
-            reply = await SendAsync(line, new Repair(repair) { WantsPlan = true }, cancellation);
-        }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && repair.IsDryRun)
-        {
-            // A node of release 0.4.0 makes no plans.
-            reply = await SendAsync(line, repair, cancellation);
-        }
-
+        ByteString reply = await SendAsync(line, new Repair(repair) { WantsPlan = true }, cancellation);
         if (reply == Names.RepairUnchanged)
         {
             return null;
@@ -120,8 +110,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             repair.PutBack = PagedPutBack.HeadOf(line.Contents);
             repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
             var comparison = new ContentsComparison(Caller, line.Key, cancellation);
-            repair.SameAtVersion = line.MustBePutBack ? 0 : await ExplainAsync(comparison.FindSameVersionAsync(line.Contents));
-            await new PagedPutBack(Caller, line.Key, line.Contents).RequireSameKeysAsync(cancellation);
+            repair.SameAtVersion = line.MustBePutBack ? 0 : await comparison.FindSameVersionAsync(line.Contents);
         }
 
         return repair;
@@ -149,42 +138,11 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
 
     private async Task<ByteString> SendAsync(EntityLine line, Repair repair, CancellationToken cancellation)
     {
-        try
-        {
-            return await SendOnceAsync(line, repair, cancellation);
-        }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest
-            && repair is { StateClock: not 0 } or { NeedsHold: true } or { OnlyResends: true }
-                or { PutBack: { Sent.Count: > 0 } or { HasIsOfThisCluster: true } })
-        {
-            // A node of release 0.5.0 takes none of them.
-            var plain = new Repair(repair) { StateClock = 0, NeedsHold = false };
-            plain.PutBack?.Sent.Clear();
-            plain.PutBack?.ClearIsOfThisCluster();
-            return repair.OnlyResends ? Names.RepairUnchanged : await SendOnceAsync(line, plain, cancellation);
-        }
-    }
-
-    private async Task<ByteString> SendOnceAsync(EntityLine line, Repair repair, CancellationToken cancellation)
-    {
         var message = new Message { Name = Names.RepairMessage, Json = line.State };
         var call = new EntityCall { Key = line.Key, Origin = new Origin(), Message = message, Repair = repair };
-        CallReply reply = await ExplainAsync(Caller.CallAsync(call, client.Options.RequestTimeout, cancellation).AsTask());
+        CallReply reply = await Caller.CallAsync(call, client.Options.RequestTimeout, cancellation);
         Pace.OnReply(reply.RestFactor);
         reply.Unwrap(codec: null);
         return reply.Json;
-    }
-
-    private static async Task<T> ExplainAsync<T>(Task<T> request)
-    {
-        try
-        {
-            return await request;
-        }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest)
-        {
-            const string Hint = "a node of an earlier release cannot repair entities, or cannot put back their timers, maps and lists";
-            throw new RequestRefusedException(refusal.Outcome, $"{refusal.Message} ({Hint})");
-        }
     }
 }

@@ -14,8 +14,6 @@ namespace ActorPhysics.Cli.Entities;
 /// <param name="fileLines">0 for a pipe.</param>
 internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTimers, long fileLines)
 {
-    private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
-
     private readonly RepeatingLines _repeating = new();
     private readonly LegacyLines _legacy = new();
     private readonly NewerChildren _children = new(repairer.Caller);
@@ -26,7 +24,6 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     private HashSet<ulong>? _clusterMarks;
     private long _foreignLines;
     private bool _putsBackSeveral;
-    private bool _hasCheckedVersions;
     private bool _hasWarnedOfPause;
 
     private EntityCaller Caller => repairer.Caller;
@@ -46,12 +43,6 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         {
             _pause = _putsBackSeveral ? new TimerPause(Caller, line.Key, fileLines) : null;
             await (_pause?.BeginAsync(cancellation) ?? TimerPause.HoldIfPausedAsync(Caller, line.Key, cancellation));
-        }
-
-        if (!_hasCheckedVersions && RepeatingLines.Repeats(line.Contents))
-        {
-            _hasCheckedVersions = true;
-            await WarnOfOutdatedShardsAsync(cancellation);
         }
 
         if (!isOnlyLine)
@@ -153,23 +144,5 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         var children = new NewerChildren(Caller);
         children.Add(line);
         return (await children.FindAsync(cancellation)).Involved.Length > 0;
-    }
-
-    private async Task WarnOfOutdatedShardsAsync(CancellationToken cancellation)
-    {
-        ShardMap map = await Caller.MapAsync(Caller.Client.Options.RequestTimeout, cancellation);
-        HashSet<GroupId> shards = [.. map.Shards.Select(shard => shard.Group)];
-        List<NodeReport> reports = await Caller.Client.SurveyAsync(StatusPatience, cancellation);
-
-        // A replica may lag, and a new shard has version 1 for a moment.
-        IEnumerable<int> versions = reports.SelectMany(report => report.Status?.Groups ?? []).Where(status => shards.Contains(status.Group))
-            .GroupBy(status => status.Group, (_, replicas) => replicas.Max(status => status.MachineVersion));
-        if (versions.Any(version => version is > 1 and < EntityRequests.KeptRepeatsVersion))
-        {
-            await Console.Error.WriteLineAsync(
-                "Some shards do not run this release on all their nodes yet. Their entities send no message again that was under way at the "
-                + "backup, ignore repeated ones although they are put back, and are not kept apart during the import. Correct the states that such "
-                + "messages and transfers have reached.");
-        }
     }
 }

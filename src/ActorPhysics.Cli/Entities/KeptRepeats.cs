@@ -36,17 +36,9 @@ internal sealed class KeptRepeats(EntityCaller caller)
 
     private async Task<RepeatsPage[]> ReadAsync(ByteString from, CancellationToken cancellation)
     {
-        try
-        {
-            byte[] query = EntityRequests.Encode(new EntityRequest { RepeatsFrom = from });
-            IReadOnlyList<ShardAnswer> shards = await caller.ScanAsync(query, ReadLevel.Strong, Timeout, cancellation);
-            return [.. shards.Select(each => RepeatsPage.Parser.ParseFrom(each.Reply.Result.Span))];
-        }
-        catch (RequestRefusedException refusal) when (UnknownQueries.Explain(refusal))
-        {
-            // Release 0.5.0 leads a shard.
-            return [];
-        }
+        byte[] query = EntityRequests.Encode(new EntityRequest { RepeatsFrom = from });
+        IReadOnlyList<ShardAnswer> shards = await caller.ScanAsync(query, ReadLevel.Strong, Timeout, cancellation);
+        return [.. shards.Select(each => RepeatsPage.Parser.ParseFrom(each.Reply.Result.Span))];
     }
 
     private async ValueTask OrderAsync(EntityRequest order, CancellationToken cancellation)

@@ -100,21 +100,14 @@ internal sealed class NewerChildren(EntityCaller caller)
     private async Task<List<StepTarget>> ReadTargetsAsync(ByteString key, ByteString from, CancellationToken cancellation)
     {
         List<StepTarget> targets = [];
-        try
+        do
         {
-            do
-            {
-                ReadOnlyMemory<byte> answer = await AskAsync(new EntityRequest { Key = key, TargetsFrom = from }, cancellation);
-                StepTargetPage page = StepTargetPage.Parser.ParseFrom(answer.Span);
-                targets.AddRange(page.Targets);
-                from = page.Next;
-            }
-            while (!from.IsEmpty);
+            ReadOnlyMemory<byte> answer = await AskAsync(new EntityRequest { Key = key, TargetsFrom = from }, cancellation);
+            StepTargetPage page = StepTargetPage.Parser.ParseFrom(answer.Span);
+            targets.AddRange(page.Targets);
+            from = page.Next;
         }
-        catch (RequestRefusedException refusal) when (UnknownQueries.Explain(refusal))
-        {
-            // Release 0.5.0 leads the shard, and its processes have no children.
-        }
+        while (!from.IsEmpty);
 
         return targets;
     }

@@ -61,19 +61,9 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         return fits && HasAllTimersInHead;
     }
 
-    /// <summary>A node sees no timers in a dry run or in pages, and one of release 0.5.0 does not check them.</summary>
-    /// <inheritdoc cref="ImportedWork.RequireSameKeys" path="/exception"/>
-    public async Task RequireSameKeysAsync(CancellationToken cancellation)
-    {
-        if (ImportedWork.IsOfUpgradedShard(contents))
-        {
-            ImportedWork.RequireSameKeys(contents, await ReadMachineVersionAsync(cancellation));
-        }
-    }
-
     public async Task StageAsync(CancellationToken cancellation)
     {
-        _hasStagedTimers = !HasAllTimersInHead && await ReadMachineVersionAsync(cancellation) >= EntityRequests.KeptStateVersion;
+        _hasStagedTimers = !HasAllTimersInHead;
         List<TimerRow> staged = _hasStagedTimers ? [.. contents.Timers] : [];
         if (staged.Find(timer => timer.Name == StepRunner.DelayTimer) is { } delay)
         {
@@ -99,20 +89,9 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         }
     }
 
-    /// <summary>Call once the state is committed. A shard before version 13 gets its timers only now.</summary>
-    public async Task FinishAsync(CancellationToken cancellation)
-    {
-        if (_hasStagedTimers)
-        {
-            await UntilTimersAreSetAsync(cancellation);
-            return;
-        }
-
-        foreach (List<TimerRow> timers in PagesOf(contents.Timers.Skip(Head.Timers.Count)))
-        {
-            await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, Timers = { timers } }, cancellation);
-        }
-    }
+    /// <summary>Call once the state is committed.</summary>
+    public Task FinishAsync(CancellationToken cancellation) =>
+        _hasStagedTimers ? UntilTimersAreSetAsync(cancellation) : Task.CompletedTask;
 
     /// <summary>Drops the staged items and timers, by beginning a put-back that has none.</summary>
     public Task AbandonAsync(CancellationToken cancellation) =>
@@ -139,12 +118,6 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         {
             yield return page;
         }
-    }
-
-    private async Task<int> ReadMachineVersionAsync(CancellationToken cancellation)
-    {
-        var load = new EntityCall { Key = key, Load = new Hold { RunsOnNodes = true } };
-        return EntityRow.Parser.ParseFrom((await caller.SendAsync(load, Timeout, cancellation)).Result.Span).MachineVersion;
     }
 
     private async Task UntilTimersAreSetAsync(CancellationToken cancellation)

@@ -55,8 +55,7 @@ internal sealed record ScrubSurvey(ScrubbedNode[] Nodes, bool IsOrdered, long Pe
             }
             catch (RequestException fault) when (!cancellation.IsCancellationRequested)
             {
-                bool isOld = fault is RequestRefusedException { Outcome: ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup };
-                return new ScrubbedNode(name, node.Address, Report: null, isOld ? "it runs a release that does not scrub" : fault.Message);
+                return new ScrubbedNode(name, node.Address, Report: null, fault.Message);
             }
         }
     }

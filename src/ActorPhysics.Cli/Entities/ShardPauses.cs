@@ -104,11 +104,11 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
         return [.. (await AskAllAsync(cancellation)).Select(answer => answer.Shard.Group).Distinct()];
     }
 
-    /// <summary>By the leaders' clocks, from which this machine's may differ. Only an earlier release does not tell it.</summary>
+    /// <summary>By the leaders' clocks, from which this machine's may differ.</summary>
     private async Task<LogTime> ReadTimeAsync(CancellationToken cancellation)
     {
         ulong time = (await AskAllAsync(cancellation)).Max(answer => ScanPage.Parser.ParseFrom(answer.Reply.Result.Span).Time);
-        return new LogTime(time != 0 ? time : (ulong)caller.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+        return new LogTime(time);
     }
 
     private async Task<IReadOnlyList<ShardAnswer>> AskAllAsync(CancellationToken cancellation)

@@ -18,7 +18,7 @@ internal sealed class ValueSwap(EntityRepairer repairer, EntityLine[] lines, Can
     private readonly PagedPutBack?[] _pages =
         Array.ConvertAll(lines, line => line.Contents is null ? null : new PagedPutBack(repairer.Caller, line.Key, line.Contents));
 
-    /// <exception cref="RefusedException">None of the lines was applied, or a shard of release 0.5.0 has refused a page of timers.</exception>
+    /// <exception cref="RefusedException">None of the lines was applied.</exception>
     public async Task RunAsync()
     {
         try

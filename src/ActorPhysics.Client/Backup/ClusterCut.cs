@@ -266,8 +266,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         }
         catch (Exception fault) when (IsTransient(fault))
         {
-            bool isOld = fault is RequestRefusedException { Outcome: ResponseOutcome.NoSuchGroup or ResponseOutcome.BadRequest };
-            _troubles.Enqueue(isOld ? $"{node} runs a release without backups: upgrade it." : fault.Message);
+            _troubles.Enqueue(fault.Message);
             return null;
         }
     }

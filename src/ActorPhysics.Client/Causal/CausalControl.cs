@@ -8,18 +8,8 @@ namespace ActorPhysics.Client.Causal;
 /// <summary>Has the config group change a causal space, and waits until the nodes have followed.</summary>
 internal sealed class CausalControl(ActorPhysicsClient client, string space, ControlRun run)
 {
-    public async Task<ControlResult> CreateAsync(SpaceSettings settings)
-    {
-        // A config replica of an older release would refuse the command that the others apply.
-        var survey = new CausalSurvey(client, space);
-        (await client.SurveyAsync(survey.Timeout, run.Cancellation).ConfigureAwait(false)).FindAll(node => node.Status is not null).ForEach(node => survey.Include(node.Address));
-        if (await survey.FindAsync(answer => answer.IsOld, run.Cancellation).ConfigureAwait(false) is { } old)
-        {
-            return new ControlResult(ControlOutcome.Refused, $"{old.Address} runs a release without causal spaces: upgrade all nodes first");
-        }
-
-        return await DecideAsync(new CreateSpace(settings), status => status.Replicas.FirstOrDefault(replica => replica.Origin == 0)).ConfigureAwait(false);
-    }
+    public Task<ControlResult> CreateAsync(SpaceSettings settings) =>
+        DecideAsync(new CreateSpace(settings), status => status.Replicas.FirstOrDefault(replica => replica.Origin == 0));
 
     public async Task<ControlResult> ChangeAsync(NodeId node, CausalMemberChange change)
     {

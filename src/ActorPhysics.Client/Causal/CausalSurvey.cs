@@ -15,9 +15,6 @@ internal sealed record CausalAnswer(NodeAddress Address, InspectReply? Reply, Ex
     public ReplicaReport? Report => Reply?.Spaces.LastOrDefault();
 
     public bool Serves => Report is { Problem.Length: 0 };
-
-    /// <summary>Whether the node runs a release without causal spaces.</summary>
-    public bool IsOld => Failure is RequestRefusedException { Outcome: ResponseOutcome.NoSuchGroup or ResponseOutcome.BadRequest };
 }
 
 /// <summary>Asks the nodes themselves about causal spaces, so that it works without the config group.</summary>
@@ -81,7 +78,8 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
 
     /// <summary>Ends at the first node that has a disk. False if none answers.</summary>
     public async Task<bool> AreAllJournalsInMemoryAsync(CancellationToken cancellation) =>
-        await FindAsync(answer => answer.IsOld || answer.Reply is { IsVolatile: false }, cancellation).ConfigureAwait(false) is null && Answers.Exists(answer => answer.Reply is not null);
+        await FindAsync(answer => answer.Reply is { IsVolatile: false }, cancellation).ConfigureAwait(false) is null
+        && Answers.Exists(answer => answer.Reply is not null);
 
     /// <summary>Remembers the members that the last answer names, or asks the remembered nodes if nobody has answered. A client with one address means that replica.</summary>
     private void UseFallbacks()

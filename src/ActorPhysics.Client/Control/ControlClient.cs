@@ -46,13 +46,6 @@ public sealed class ControlClient(ActorPhysicsClient client)
             return await new CausalControl(client, settings.Name, run).CreateAsync(settings).ConfigureAwait(false);
         }
 
-        // A config replica of an older release would refuse the commands that the others apply.
-        if (settings.Quorums is AssignedShape
-            && (await client.SurveyAsync(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false)).Find(node => node.Status is { SupportsAssignedAuthority: false }) is { } old)
-        {
-            return new ControlResult(ControlOutcome.Refused, $"{old.Address} runs a release without assigned authority: upgrade all nodes first");
-        }
-
         (_, ControlResult? end) = await run.DecideAsync(new CreateSpace(settings)).ConfigureAwait(false);
         if (end is not null and not { Outcome: ControlOutcome.Unchanged })
         {

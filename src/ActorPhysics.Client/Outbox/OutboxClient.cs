@@ -135,20 +135,8 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 
     private OutboxOrders Orders(CancellationToken cancellation) => new((kind, payload) => SendAsync(kind, payload, cancellation));
 
-    private async Task<ReadOnlyMemory<byte>> SendAsync(CommandKind kind, byte[] payload, CancellationToken cancellation)
-    {
-        try
-        {
-            return await AskLeaderAsync(known: null, leader => client.OrderAsync(leader, Group, kind, payload, cancellation), cancellation)
-                .ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal) when (kind == CommandKind.ControlOutbox && refusal.Outcome == ResponseOutcome.BadRequest)
-        {
-            throw new RequestRefusedException(
-                refusal.Outcome,
-                $"{refusal.Message} Pausing queues and filtering dead letters need release 0.4.0 or later on every member of {Group}.");
-        }
-    }
+    private Task<ReadOnlyMemory<byte>> SendAsync(CommandKind kind, byte[] payload, CancellationToken cancellation) =>
+        AskLeaderAsync(known: null, leader => client.OrderAsync(leader, Group, kind, payload, cancellation), cancellation);
 
     /// <param name="known">A recent view of the group, which saves the first survey of the nodes.</param>
     private async Task<ReadOnlyMemory<byte>> AskLeaderAsync(

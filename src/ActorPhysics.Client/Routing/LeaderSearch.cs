@@ -389,12 +389,10 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
                 ? new ProbeReader(core, route).Read(connection, status)
                 : new Probe(link) { Trouble = $"{link.Address}: sent no status." };
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup or ResponseOutcome.ResultTooLarge)
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.ResultTooLarge)
         {
-            // An Akka.NET node of version 0.1 passes a status request to its replica, if it has one, and the replica refuses it.
-            // A status may also be too large for Akka's frame.
-            bool hosts = refusal.Outcome != ResponseOutcome.NoSuchGroup;
-            return new Probe(link) { Answered = true, Hosts = hosts, MayLead = hosts, Epoch = route.NewestEpoch };
+            // A status may be too large for Akka's frame.
+            return new Probe(link) { Answered = true, Hosts = true, MayLead = true, Epoch = route.NewestEpoch };
         }
         catch (Exception trouble) when (trouble is DialException or RequestException or ObjectDisposedException)
         {

@@ -120,9 +120,8 @@ internal sealed class ChangeWatch(ActorPhysicsClient client, bool isLive)
             Reply<ReadOnlyMemory<byte>> reply = await _core.SubmitTo(leader, request).ConfigureAwait(false);
             return reply.Result.Span.SequenceEqual(AwaitChangeOperation.Unchanged) ? WaitOutcome.Unchanged : WaitOutcome.Changed;
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.NotAuthorized or ResponseOutcome.Overloaded)
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.Overloaded)
         {
-            // The node is full, or it is of release 0.2.0 or older. There an unknown request needs the admin role.
             return WaitOutcome.Refused;
         }
         catch (Exception failure) when (failure is RequestException or ObjectDisposedException)

@@ -206,19 +206,8 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             });
     }
 
-    private async Task<ShardReply[]> ReadPagesAsync(KeyRange range, ReadFeed query, CancellationToken cancellation)
-    {
-        try
-        {
-            return await AskAsync(range, new StreamRequest { ReadFeed = query }, cancellation).ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal) when (
-            query.TakesShortPage && refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest)
-        {
-            // A node of release 0.4.0 leads.
-            return await ReadPagesAsync(range, new ReadFeed(query) { TakesShortPage = false }, cancellation).ConfigureAwait(false);
-        }
-    }
+    private Task<ShardReply[]> ReadPagesAsync(KeyRange range, ReadFeed query, CancellationToken cancellation) =>
+        AskAsync(range, new StreamRequest { ReadFeed = query }, cancellation);
 
     private async Task<ShardReply[]> AskAsync(KeyRange range, StreamRequest request, CancellationToken cancellation)
     {

@@ -82,8 +82,7 @@ internal sealed class EvidenceExchange(NodeCore node, CrashGuard guard) : ITimer
             guard.Learn(Incident.AllIn(theirs));
         }
 
-        // A node of an earlier release refuses the request, and has nothing to tell.
-        if (answer.Outcome is ResponseOutcome.Ok or ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup)
+        if (answer.Outcome == ResponseOutcome.Ok)
         {
             _delivered[peer] = sent;
         }

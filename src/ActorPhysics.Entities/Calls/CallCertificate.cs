@@ -15,22 +15,6 @@ internal sealed class CallCertificate(EntityCaller caller, ByteString key, TimeS
     private Reply<ReadOnlyMemory<byte>> _response;
     private bool _isRecorded;
 
-    /// <summary>A leader of release 0.5.0 refuses a call that asks for a certificate.</summary>
-    /// <returns>Whether that may be the cause of the failure. The call then no longer asks, and is to be sent again.</returns>
-    public static bool StopAsking(EntityCall call, RequestException failure)
-    {
-        bool isRefused = failure
-            is RequestRefusedException { Outcome: ResponseOutcome.BadRequest } or OutcomeUnknownException { Cause: UnknownCause.LaterRefusal };
-        if (!call.WantsCertificate || !isRefused)
-        {
-            return false;
-        }
-
-        call.WantsCertificate = false;
-        call.MustRecord |= failure.MayHaveTakenEffect;
-        return true;
-    }
-
     public void Take(Reply<ReadOnlyMemory<byte>> response, CallReply reply)
     {
         _response = response;

@@ -91,7 +91,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         OpenCall? numbered = null)
     {
         var deadline = new TimeLimit(Clock, timeout);
-        (ByteString key, Message message, Origin origin) = (call.Key, call.Message, call.Origin);
+        (ByteString key, Origin origin) = (call.Key, call.Origin);
         call.WantsCertificate = certificate is not null;
         KeyOwner.Claim(origin);
         ReadPredictor? predictor = Local?.PredictorOf(call);
@@ -112,21 +112,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
             Stamp(origin, key, open);
             while (true)
             {
-                Reply<ReadOnlyMemory<byte>> response;
-                try
-                {
-                    response = await SendAsync(call, deadline.Remaining, cancellation).ConfigureAwait(false);
-                }
-                catch (RequestException failure) when (CallCertificate.StopAsking(call, failure))
-                {
-                    continue;
-                }
-                catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && message.DropMereTrace())
-                {
-                    // A node leads that does not know contexts yet.
-                    continue;
-                }
-
+                Reply<ReadOnlyMemory<byte>> response =
+                    await SendAsync(call, deadline.Remaining, cancellation).ConfigureAwait(false);
                 CallReply reply = CallReply.Parser.ParseFrom(response.Result.Span);
 
                 // A copy that is still on its way could succeed after this one was refused, unless the refusal is stored.
@@ -220,7 +207,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         return Receipt.Parser.ParseFrom(stored.Result.Span) is { Reply: not null } receipt ? receipt : null;
     }
 
-    /// <summary>Asks one of the shards' nodes what its build expects of stored states. Release 0.3.0 refuses that.</summary>
+    /// <summary>Asks one of the shards' nodes what its build expects of stored states.</summary>
     public async Task<Schemas> ReadSchemasAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         ByteString anyKey = ByteString.CopyFromUtf8(EntityRequests.Name);

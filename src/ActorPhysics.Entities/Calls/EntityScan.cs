@@ -109,24 +109,7 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
 
     private async Task<IReadOnlyList<ShardAnswer>> AskAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
     {
-        try
-        {
-            byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
-            return await caller.ScanAsync(query, level, _deadline.Remaining, cancellation).ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal) when (
-            refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest && (scan.TakesShortPage || scan.OutdatedStamps.Count > 0))
-        {
-            // An earlier release leads: 0.5.0 lacks the slices, and 0.4.0 all three fields. They only save work.
-            var plain = new Scan(scan);
-            plain.ClearOutdatedAfter();
-            if (!scan.HasOutdatedAfter)
-            {
-                plain.TakesShortPage = false;
-                plain.OutdatedStamps.Clear();
-            }
-
-            return await AskAsync(plain, level, cancellation).ConfigureAwait(false);
-        }
+        byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
+        return await caller.ScanAsync(query, level, _deadline.Remaining, cancellation).ConfigureAwait(false);
     }
 }

@@ -90,7 +90,7 @@ internal sealed class RunningConsumers(EntityCaller caller)
                 _isReporting = hasConsumers;
             }
 
-            // The cluster may be down, and a node of release 0.4.0 refuses it.
+            // The cluster may be down.
             await caller.ReportAsync(report).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.Delay(ReportPeriod, Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -54,16 +54,9 @@ internal sealed class UnsettledEntities(EntityCaller caller, EntityType type)
     private async Task<UnsettledPage[]> ReadPagesAsync(ReadUnsettled query)
     {
         byte[] request = EntityRequests.Encode(new EntityRequest { Unsettled = query });
-        try
-        {
-            IReadOnlyList<ShardAnswer> shards = await caller.Space
-                .ReadShardsAsync(KeyRange.All, request, ReadLevel.Strong, HandlerRun.Limit, CancellationToken.None).ConfigureAwait(false);
-            return [.. shards.Select(each => UnsettledPage.Parser.ParseFrom(each.Reply.Result.Span))];
-        }
-        catch (RequestRefusedException refusal) when (UnknownQueries.Explain(refusal))
-        {
-            // Release 0.5.0 leads a shard, and its restores leave no notes.
-            return [];
-        }
+        IReadOnlyList<ShardAnswer> shards = await caller.Space
+            .ReadShardsAsync(KeyRange.All, request, ReadLevel.Strong, HandlerRun.Limit, CancellationToken.None)
+            .ConfigureAwait(false);
+        return [.. shards.Select(each => UnsettledPage.Parser.ParseFrom(each.Reply.Result.Span))];
     }
 }

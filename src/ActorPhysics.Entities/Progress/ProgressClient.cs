@@ -49,10 +49,6 @@ internal sealed class ProgressClient(EntityCaller caller)
         return page;
     }
 
-    /// <summary>To a node of release 0.5.0, both kinds are bad requests.</summary>
-    private static bool MayPass(RequestException failure) =>
-        failure is not RequestRefusedException or RequestRefusedException { Outcome: ResponseOutcome.BadRequest };
-
     private async Task<T?> TryAskAsync<T>(RequestKind kind, ByteString key, IMessage request, MessageParser<T> answer, CancellationToken cancellation)
         where T : class, IMessage<T>
     {
@@ -61,11 +57,11 @@ internal sealed class ProgressClient(EntityCaller caller)
         {
             return answer.ParseFrom((await caller.Submit(kind, key, request, timeout, cancellation).ConfigureAwait(false)).Result.Span);
         }
-        catch (RequestException failure) when (kind == RequestKind.ReportProgress || MayPass(failure))
+        catch (RequestException failure) when (kind == RequestKind.ReportProgress || failure is not RequestRefusedException)
         {
             await caller.Runtime.DelayAsync(Pause, caller.Clock, cancellation).ConfigureAwait(false);
 
-            // Neither a long poll at a silent node nor an old node's refusal makes the client look for the leader.
+            // A long poll at a silent node does not make the client look for the leader.
             await ((Task)caller.ReadReceiptAsync(key, NoReceipt, Timeout, cancellation)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return null;
         }

@@ -63,13 +63,13 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
         }
     }
 
-    private FeedReader ReaderFrom(FeedOffset offset, bool omitsStates)
+    private FeedReader ReaderFrom(FeedOffset offset)
     {
         var source = new FeedSource(caller.Client, caller.Space, Timeout: null, EntityRequests.MaxPageRows)
         {
             Range = range,
             Encode = request =>
-                EntityRequests.Encode(new EntityRequest { Feed = request, OmitsStates = omitsStates && request.ReadFeed is not null }),
+                EntityRequests.Encode(new EntityRequest { Feed = request, OmitsStates = request.ReadFeed is not null }),
         };
         var feed = new ReadFeed { Tag = type, TakesShortPage = true };
         return new FeedReader(source, feed, offset, isLive: true) { Check = new ChangeFeedCheck(source, type, type) };
@@ -82,19 +82,9 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
     {
         try
         {
-            FeedOffset end =
-                await ReaderFrom(FeedOffset.Start, omitsStates: true).FindEndAsync(CancellationToken.None).ConfigureAwait(false);
+            FeedOffset end = await ReaderFrom(FeedOffset.Start).FindEndAsync(CancellationToken.None).ConfigureAwait(false);
             follower.Began.SetResult();
-            FeedReader reader = ReaderFrom(end, omitsStates: true);
-            try
-            {
-                await ReadAsync(follower, reader).ConfigureAwait(false);
-            }
-            catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest)
-            {
-                // A node of release 0.3.0 leads.
-                await ReadAsync(follower, ReaderFrom(reader.Offset, omitsStates: false)).ConfigureAwait(false);
-            }
+            await ReadAsync(follower, ReaderFrom(end)).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is RequestException or ObjectDisposedException or OperationCanceledException)
         {

@@ -53,7 +53,6 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
     {
         ResponseOutcome.Ok => null,
         ResponseOutcome.NotAuthorized => $"Not shown: {answer.Detail}",
-        ResponseOutcome.BadRequest => $"{replica.Answer.Node.Name} is left out: its version does not report this",
         _ => $"{replica.Answer.Node.Name} is left out: {answer.Detail}",
     };
 

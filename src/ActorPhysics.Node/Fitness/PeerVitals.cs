@@ -10,9 +10,6 @@ namespace ActorPhysics.Hosting.Fitness;
 /// <summary>Asks the connected peers for their vitals, and times the round trips. Used on the loop.</summary>
 internal sealed class PeerVitals(NodeCore node)
 {
-    // An older peer counts each question as a refused request.
-    private static readonly TimeSpan AskOlderPeerEvery = TimeSpan.FromSeconds(30);
-
     private readonly SortedDictionary<NodeId, Peer> _peers = [];
 
     /// <summary>Of the peers that have answered lately.</summary>
@@ -34,10 +31,8 @@ internal sealed class PeerVitals(NodeCore node)
         foreach (NodeId id in node.Directory.Others.Where(node.Ports.Network.IsConnected))
         {
             Peer peer = _peers.GetValueOrDefault(id) ?? (_peers[id] = new Peer());
-            if (now >= peer.NextQuestion)
-            {
-                node.Requests.AskDirectly(id, default, RequestKind.ReadVitals, [], Patience, answer => OnAnswer(peer, now, answer), isCounted: false);
-            }
+            node.Requests.AskDirectly(
+                id, default, RequestKind.ReadVitals, [], Patience, answer => OnAnswer(peer, now, answer), isCounted: false);
         }
     }
 
@@ -51,13 +46,6 @@ internal sealed class PeerVitals(NodeCore node)
             peer.RoundTrip = node.Loop.Now.Since(askedAt);
             peer.FreshUntil = askedAt + Patience;
         }
-        else if (answer.Outcome is ResponseOutcome.NoSuchGroup or ResponseOutcome.BadRequest)
-        {
-            peer.Vitals = Vitals.Unjudged;
-            peer.RoundTrip = node.Loop.Now.Since(askedAt);
-            peer.NextQuestion = askedAt + AskOlderPeerEvery;
-            peer.FreshUntil = peer.NextQuestion + Patience;
-        }
     }
 
     private sealed class Peer
@@ -68,6 +56,5 @@ internal sealed class PeerVitals(NodeCore node)
 
         public MonotonicTime FreshUntil { get; set; }
 
-        public MonotonicTime NextQuestion { get; set; }
     }
 }

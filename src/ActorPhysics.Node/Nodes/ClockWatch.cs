@@ -22,7 +22,6 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
     // A handover tries each group only twice.
     private static readonly TimeSpan HandoverLife = TimeSpan.FromSeconds(10);
 
-    private readonly HashSet<NodeId> _olderPeers = [];
     private ClockStanding _lastStanding;
     private LogTime _lastTime;
     private string? _trouble;
@@ -57,8 +56,6 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
     public void TimerFired(TimerHandle timer, ulong tag)
     {
         NodeId[] connected = [.. node.Directory.Others.Where(node.Ports.Network.IsConnected)];
-        _olderPeers.IntersectWith(connected);
-        node.Clock.HasOlderPeer = _olderPeers.Count > 0;
         foreach (NodeId peer in node.Clock.Review(connected, node.Directory.Nodes.Length))
         {
             Measure(peer);
@@ -104,15 +101,8 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
     {
         if (answer.IsDone && ClockReading.TryDecode(answer.Result.Span, out LogTime reading))
         {
-            _olderPeers.Remove(peer);
             node.Clock.Measure(peer, reading, askedAt);
         }
-        else if (answer.Outcome is ResponseOutcome.NoSuchGroup or ResponseOutcome.BadRequest)
-        {
-            _olderPeers.Add(peer);
-        }
-
-        node.Clock.HasOlderPeer = _olderPeers.Count > 0;
     }
 
     private string? Describe(ClockVerdict verdict)

@@ -75,9 +75,6 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
         }
     }
 
-    /// <summary>Whether a connected node runs a release that cannot take keys from a group whose time was set back.</summary>
-    public bool HasOlderPeer { get; set; }
-
     /// <summary>
     /// Whether the machine's time of day is a test's. A moment can be read only once the log's time has passed it, so <see cref="WallTime"/> then
     /// steps over a moment that a read waits for. Handlers and clients do not see those steps.
@@ -130,7 +127,7 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
         lock (_gate)
         {
             _isConfirmationWanted = true;
-            return !HasOlderPeer && Verdict.IsConfirmed;
+            return Verdict.IsConfirmed;
         }
     }
 

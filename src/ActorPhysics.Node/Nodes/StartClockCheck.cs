@@ -88,10 +88,9 @@ internal sealed partial class StartClockCheck(NodeCore node) : ITimerTarget
     private bool WouldSkipTime(ReplicaActor replica) =>
         replica.Boundaries.Appended > LogIndex.Zero && TransactionLimits.IsAhead(node.Clock.WallTime, LastTimeOf(replica));
 
-    /// <summary>A node of release 0.3.0 does not tell its time.</summary>
     private bool IsDone()
     {
-        _isDone = _isDone || node.Clock.Verdict.HasPeers || node.Clock.HasOlderPeer;
+        _isDone = _isDone || node.Clock.Verdict.HasPeers;
         return _isDone || !node.Directory.Others.Any();
     }
 

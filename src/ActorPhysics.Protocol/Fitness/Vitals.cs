@@ -6,7 +6,7 @@ namespace ActorPhysics.Protocol.Fitness;
 /// <param name="Usual">Its usual delays, as far as it has measured them lately.</param>
 internal sealed record Vitals(FitnessLevel Level, bool CanStore, bool TakesLeaders, ImmutableSortedDictionary<Delay, TimeSpan> Usual)
 {
-    /// <summary>Of a node that answers and does not judge itself, such as one of release 0.5.0.</summary>
+    /// <summary>Of a node that does not judge itself.</summary>
     public static Vitals Unjudged { get; } =
         new(FitnessLevel.Fit, CanStore: true, TakesLeaders: true, ImmutableSortedDictionary<Delay, TimeSpan>.Empty);
 }

@@ -96,22 +96,6 @@ public sealed class CallCertificateTests(SharedClusters clusters)
         Assert.Equal((7, isProven), (reply.Result, !reply.EncodedProof.IsEmpty));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_call_that_an_earlier_release_refuses_is_sent_once_more_without_asking(bool hasOpenAttempt)
-    {
-        var call = new EntityCall { WantsCertificate = true };
-        RequestException refusal = hasOpenAttempt
-            ? new OutcomeUnknownException(UnknownCause.LaterRefusal, "malformed")
-            : new RequestRefusedException(ResponseOutcome.BadRequest, "malformed");
-
-        Assert.False(CallCertificate.StopAsking(call, new OutcomeUnknownException(UnknownCause.Deadline, "")));
-        Assert.True(CallCertificate.StopAsking(call, refusal));
-        Assert.Equal(new EntityCall { MustRecord = hasOpenAttempt }, call);
-        Assert.False(CallCertificate.StopAsking(call, refusal));
-    }
-
     [Fact]
     public async Task A_certificate_comes_through_the_shard_region_of_every_member()
     {

@@ -87,7 +87,7 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
             return (report, report.IsMeasured ? null : $"{name} has its metrics turned off");
         }
 
-        return (null, answer.Outcome == ResponseOutcome.BadRequest ? $"{name} runs an earlier release" : $"{name}: {answer.Detail}");
+        return (null, $"{name}: {answer.Detail}");
     }
 
     /// <summary>Oldest first.</summary>

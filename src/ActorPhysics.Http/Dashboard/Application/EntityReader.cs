@@ -66,7 +66,6 @@ internal sealed class EntityReader(EntityShards shards)
         throw answer.Outcome switch
         {
             ResponseOutcome.NotAuthorized => new ViewRefusedException(StatusCodes.Status403Forbidden, answer.Detail),
-            ResponseOutcome.BadRequest => new(StatusCodes.Status503ServiceUnavailable, "the shard's node runs an earlier release"),
             _ => new(StatusCodes.Status503ServiceUnavailable, $"a shard does not answer: {answer.Detail}"),
         };
     }
