@@ -122,8 +122,8 @@ internal static class EntityCommands
         var refusal = new CallReply { Kind = ReplyKind.Refused, Reason = reason.Length == 0 || isErased ? DeadLetters.UnknownReason : reason };
 
         // A later leader of the sender has only this receipt.
-        refusal.Failure = isErased && context.MachineVersion >= EntityRequests.KeptLettersVersion ? KeptLetters.RefusedByErased : 0;
-        bool takesClock = context.MachineVersion >= EntityRequests.KeptRepeatsVersion;
+        refusal.Failure = isErased && context.MachineVersion >= EntityVersions.Release06 ? KeptLetters.RefusedByErased : 0;
+        bool takesClock = context.MachineVersion >= EntityVersions.Release06;
         if (takesClock)
         {
             tables.NoteEpoch(context);
@@ -172,7 +172,7 @@ internal static class EntityCommands
     {
         Outcome outcome = write.Commit.Outcomes[place];
         bool queuesWork = outcome.Timers.Count + outcome.Sends.Count > 0 || outcome.ReleasesAnswers is not null;
-        OutcomeIds? ids = write.Context.MachineVersion >= EntityRequests.SchedulerVersion && queuesWork ? IdsOf(write, outcome) : null;
+        OutcomeIds? ids = write.Context.MachineVersion >= EntityVersions.Release04 && queuesWork ? IdsOf(write, outcome) : null;
         ChildErasuresFeature.KeepChildren(write, outcome);
         if (outcome.Erases)
         {
@@ -221,9 +221,7 @@ internal static class EntityCommands
     /// <summary>Ends the call, message or timer that the handler was given, so that it takes effect once.</summary>
     private static void Conclude(in EntityWrite write, Outcome outcome, Origin origin, CallReply reply)
     {
-        ReceiptKind kind = outcome.KeepsReceipt ? ReceiptKind.OfStart
-            : SharedReceipts.IsNoted(write.Tables, write.Entity, origin) ? ReceiptKind.Kept
-            : ReceiptKind.Expiring;
+        ReceiptKind kind = outcome.KeepsReceipt ? ReceiptKind.OfStart : ReceiptKind.Expiring;
         Receipts.Record(write.Tables, write.Entity, write.Row, origin, reply, write.Context, kind);
         if (outcome.Missed is { MakeUps.Count: 0 } missed && !EndsTimer(outcome, origin.Timer)
             && TimerRows.FindAwaited(write.Tables, write.Entity, origin) is { } timer)
@@ -256,7 +254,7 @@ internal static class EntityCommands
         // The feed reads a large first state from its row, which halves what new data writes.
         bool isMarked = patch is not null
             || (row.State.IsEmpty && outcome is { IsRewrite: false, State.Length: >= EntityRows.MinBaseBytes }
-                && write.Context.MachineVersion >= EntityRequests.CopyVersion);
+                && write.Context.MachineVersion >= EntityVersions.Release05);
         PastStates.BeforeChange(write.Tables, write.Entity, row, patch, isMarked);
         row.State = outcome.State;
         row.Version = outcome.Deleted ? 0 : write.Commit.Version;

@@ -27,11 +27,11 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     private LogTime _timeOfQuery;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.SafeDefaultsVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityVersions.Release07, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 
-    public int CopyVersion => EntityRequests.CopyVersion;
+    public int CopyVersion => EntityVersions.Release05;
 
     public RowTransit Transit => Tables.Transit;
 
@@ -76,7 +76,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         if (!EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request)
-            || context.MachineVersion < EntityRequests.VersionOf(request))
+            || (context.MachineVersion < Definition.Version && context.MachineVersion < EntityRequests.VersionOf(request)))
         {
             return Refused(result);
         }
@@ -136,7 +136,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         }
 
         // Earlier versions saved only after a step that changed something.
-        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        if (context.MachineVersion >= EntityVersions.Release04)
         {
             Tables.Save();
         }
@@ -151,7 +151,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     /// <summary>A former cluster may have done what the shard owes.</summary>
     public void OnRestored(int machineVersion)
     {
-        if (machineVersion >= EntityRequests.SchedulerVersion)
+        if (machineVersion >= EntityVersions.Release04)
         {
             HeadStart.NoteRestore(Tables);
             Tables.Save();
@@ -160,7 +160,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public void OnVersionRaised(int former, int current, LogTime now)
     {
-        if (former is >= EntityRequests.SchedulerVersion and < EntityRequests.KeptStateVersion && current >= EntityRequests.LongCallsVersion)
+        if (former is >= EntityVersions.Release04 and < EntityVersions.Release06 && current >= EntityVersions.Release06)
         {
             HeadStart.NoteUpgrade(Tables, now);
             Tables.Save();
@@ -179,9 +179,9 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     public IEnumerable<(string Key, string Reason)> ReadUnfinishedErasures() => UnfinishedErasures.Read(Tables);
 
     public IStoredQueues? QueuesAt(int machineVersion) =>
-        machineVersion >= EntityRequests.SchedulerVersion ? _queues ??= new StoredQueues(this) : null;
+        machineVersion >= EntityVersions.Release04 ? _queues ??= new StoredQueues(this) : null;
 
-    public bool KeepsImportHoldAt(int machineVersion) => machineVersion >= EntityRequests.KeptRepeatsVersion;
+    public bool KeepsImportHoldAt(int machineVersion) => machineVersion >= EntityVersions.Release06;
 
     public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now) => OutboxWorkFeature.TakeDueTimers(Tables, now);
 
@@ -191,13 +191,11 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public IEnumerable<DeadEffect> ReadDead() => OwedListing.ReadDead(Tables);
 
-    /// <summary>The context lacks the version, as it did when the logs of earlier releases were written.</summary>
     public DeadLetterChange ChangeDead(
         DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now, int machineVersion)
     {
-        var context = new ApplyContext(Coordinate: default, Ordinal: default, now);
-        bool keepsOrder = machineVersion >= EntityRequests.SafeDefaultsVersion;
-        return new LetterChange(Tables, context, filter, action, keepsOrder).Apply(after);
+        bool keepsOrder = machineVersion >= EntityVersions.Release07;
+        return new LetterChange(Tables, FixedRules.OfLetterChange(now), filter, action, keepsOrder).Apply(after);
     }
 
     public string? ValidateCommand(ReadOnlySpan<byte> command) => EntityRequests.TryRead(command, isQuery: false, out _) ? null : EntityRequests.Malformed;
@@ -276,7 +274,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         Catalog catalog = Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32()));
         Tables.EpochGaps.Join(Tables.Clock, catalog.EpochGaps, BinaryPrimitives.ReadUInt64BigEndian(clocks));
         Tables.RaiseClocks(clocks);
-        if (machineVersion >= EntityRequests.KeptStateVersion)
+        if (machineVersion >= EntityVersions.Release06)
         {
             FeedCliffs.Join(Tables, catalog, range);
         }

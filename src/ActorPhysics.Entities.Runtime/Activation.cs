@@ -127,29 +127,20 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         ReplicaActor? replica = shard.Leader;
         bool mustStore = false;
-        bool clientSends = false;
         int rows = 0;
         for (int i = 0; i < batch.Results.Count; i++)
         {
             Outcome outcome = batch.Commit.Outcomes[i];
             outcome.Reply = _calls[i].HasKey ? FilterRefusals.ToStored(outcome.Reply) : outcome.Reply;
-            RepeatCheck.Mark(Runtime, _calls[i], outcome.Reply, batch.MachineVersion);
+            RepeatCheck.Mark(Runtime, _calls[i], outcome.Reply);
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
-            outcome.Reply.LeavesKeyFree = batch.MachineVersion >= EntityRequests.SafeDefaultsVersion
+            outcome.Reply.LeavesKeyFree = batch.MachineVersion >= EntityVersions.Release07
                 && _calls[i].LeavesKeyFree(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
             outcome.Settles = batch.ItemSettledBy(i);
             mustStore |= outcome.Reply is not null;
-            clientSends |= outcome.Sends.Count > 0 && !_calls[i].IsDelivery;
             rows += batch.HasClients ? 0 : DeliveryWindow.RowsOf(outcome);
-        }
-
-        // Before version 3 of the machine, a full outbox refuses every command, and so the very deliveries that would empty it.
-        if (clientSends && replica is { Outbox.IsHalfFull: true })
-        {
-            OnAnswered(batch, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many messages and calls of the shard wait in its outbox"));
-            return;
         }
 
         if (replica is not null && OvertakesLastErasure(batch, replica))

@@ -36,7 +36,7 @@ internal sealed class Batch(
 
     public EntityType? Type => type;
 
-    public Commit Commit { get; } = type?.NewCommit(version, machineVersion) ?? new Commit { ExpectedVersion = version };
+    public Commit Commit { get; } = type?.NewCommit(version) ?? new Commit { ExpectedVersion = version };
 
     /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls. The size is 0 unless the state has changed.</summary>
     public List<(CallReply Reply, Exception? Fault, int StateBytes)> Results { get; } = new(calls.Count);
@@ -72,7 +72,7 @@ internal sealed class Batch(
     public LaneItem? ItemSettledBy(int place)
     {
         PendingCall call = calls[place];
-        bool maySettle = call.Call.Settles is not null && machineVersion >= EntityRequests.LongCallsVersion && Claims is [];
+        bool maySettle = call.Call.Settles is not null && Claims is [];
         return maySettle && Commit.Outcomes[place].Reply is { } stored && (call.IsEarlyAnswer || call.IsDeliveredBy(stored))
             ? call.Call.Settles
             : null;
@@ -81,7 +81,7 @@ internal sealed class Batch(
     public void Start()
     {
         // An entity that does not exist has no version that an erasure would change.
-        if (Marks.AreRead && version == 0 && machineVersion >= EntityRequests.TombstoneVersion)
+        if (Marks.AreRead && version == 0)
         {
             Commit.ExpectedErasure = Marks.Erasure?.Clock ?? 0;
         }
@@ -149,8 +149,7 @@ internal sealed class Batch(
                 }
             }
 
-            Origin? origin = _running.Call.Origin;
-            outcome.Origin = MachineVersion < EntityRequests.FirstRunsVersion ? RepeatedWork.WithoutFirstRun(origin) : origin;
+            outcome.Origin = _running.Call.Origin;
             Commit.Outcomes.Add(outcome);
             Results.Add((outcome.Reply, fault, outcome.HasState || outcome.HasPatch ? State.Bytes.Length : 0));
             bytes += outcome.CalculateSize();
@@ -228,7 +227,7 @@ internal sealed class Batch(
                 return (new Outcome { Reply = new CallReply() }, null);
             }
 
-            WorkSource source = Marks.SourceOf(call.Origin, machineVersion, nowMs);
+            WorkSource source = Marks.SourceOf(call.Origin, nowMs);
             WaitEnds? ends = Marks.EndsFor(call.Call, WaitEnds);
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
             var handling = new Handling(known, isLate ? new StoredState(ByteString.Empty) : State, services, now);
@@ -290,17 +289,12 @@ internal sealed class Batch(
             runtime.Crashes.Pardon(owner.Key);
         }
 
-        if (call.Repair.Steering == Steering.Confirm && machineVersion is > 1 and < EntityRequests.SkippedPeriodsVersion)
-        {
-            throw new RefusedException("Its shard keeps no skipped periods until all nodes are upgraded.");
-        }
-
         if (call.Repair.Steering != Steering.None)
         {
             return new Outcome { Reply = new CallReply(), Steering = call.Repair.Steering };
         }
 
-        var repair = new StateRepair(runtime.Types, call, Marks, machineVersion, runtime.Services.Time.GetUtcNow());
+        var repair = new StateRepair(runtime.Types, call, Marks, runtime.Services.Time.GetUtcNow());
         (Outcome outcome, StoredState after) = repair.ApplyTo(State, version);
         if (call.Repair is { IsDryRun: false, WantsPlan: false })
         {

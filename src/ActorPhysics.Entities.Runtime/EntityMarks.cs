@@ -108,8 +108,8 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         DoubtOfFiring = TimerDoubt.Read(tables, entity, timer, now),
     };
 
-    public WorkSource SourceOf(Origin origin, int machineVersion, ulong nowMs) =>
-        new(machineVersion, origin, Firing, HeadStartOfFiring)
+    public WorkSource SourceOf(Origin origin, ulong nowMs) =>
+        new(HasIds: true, origin, Firing, HeadStartOfFiring)
         {
             DueOfFiring = DueOfFiring,
             FirstRunOfFiring = FirstRunOfFiring,
@@ -122,7 +122,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     {
         if (DoubtOfFiring != default && source.Origin is { TimerToken: not 0 } firing)
         {
-            DoubtOfFiring.ApplyTo(outcome, firing.Timer, type.FindHandler(message.Name), source.MachineVersion);
+            DoubtOfFiring.ApplyTo(outcome, firing.Timer, type.FindHandler(message.Name));
         }
     }
 

@@ -65,8 +65,6 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         Drain = new CallDrain(node, this);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);
-        var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };
-        Outboxes = new OutboxDesk(node.Loop, new Supervisor(node), node.Policies, host, node.Random);
         PlanCacheExpiry();
         new StateSweep(node, this).Start();
         Schedules = [.. Types.Schedules.Select(each => new ScheduleDeclaration(node, this, each.Key, each.Value.Times))];
@@ -83,7 +81,6 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
 
     public string Build { get; }
 
-    public OutboxDesk Outboxes { get; }
     public EntityCaller Caller { get; }
     public ClaimClient Claims { get; }
     public CrashGuard Crashes { get; }
@@ -204,9 +201,6 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
             then(null);
         }
     }
-
-    /// <summary>Of the local replica's machine; 0 if there is none. On the node loop.</summary>
-    public int MachineVersionOf(GroupId group) => Pause(group)?.Actor!.Engine.State.MachineVersion ?? 0;
 
     /// <summary>Hands the local replica a command. On the node loop, which also gets the answer: at once if there is no replica.</summary>
     public void TellShard(GroupId group, CommandKind kind, byte[] payload, Action<PeerAnswer> answer)

@@ -102,7 +102,7 @@ internal static class LateMessages
     /// <param name="earlier">What the handlers before it in its batch have done.</param>
     public static bool NeedsEntity(EntityCall call, EntityMarks marks, Commit earlier, int machineVersion) =>
         call.Queued is { NeedsEntity: true }
-        || (call.Queued is { Number: not 0 } && machineVersion >= EntityRequests.SafeDefaultsVersion
+        || (call.Queued is { Number: not 0 } && machineVersion >= EntityVersions.Release07
             && (marks.OwnWorkNeedsEntity || earlier.Outcomes.Any(static each => each is { Deleted: true, Erases: false })));
 
     /// <summary>Judges a handler that has not found the entity for which its message was meant. It may still send a refund.</summary>

@@ -15,11 +15,11 @@ internal sealed class RepeatCheck(EntityShard shard, PendingCall call, CallReply
     protected override CallReply TimedOut => Withheld("A filter did not return in time.");
 
     /// <summary>Notes the call's tenant and request values in a reply that is stored under its key.</summary>
-    public static void Mark(EntityRuntime runtime, PendingCall call, CallReply reply, int machineVersion)
+    public static void Mark(EntityRuntime runtime, PendingCall call, CallReply reply)
     {
         if (IsGuarded(runtime, call, reply))
         {
-            ReceiptMarks.Write(reply, MarkOf(runtime, call), machineVersion);
+            reply.Caller = MarkOf(runtime, call);
         }
     }
 

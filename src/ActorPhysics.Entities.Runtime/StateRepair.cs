@@ -16,11 +16,11 @@ namespace ActorPhysics.Entities.Runtime;
 /// Turns an operator's put or delete into an outcome, in place of a handler. The present state may be unreadable.
 /// The outcome is committed like any other, so indexes, unique values and watches follow.
 /// </summary>
-internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks, int machineVersion, DateTimeOffset now)
+internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks, DateTimeOffset now)
 {
     private Repair Repair => call.Repair;
 
-    private ulong ImportedAsOf => Repair.PutBack is not null && machineVersion >= EntityRequests.KeptRepeatsVersion ? Repair.AsOf : 0;
+    private ulong ImportedAsOf => Repair.PutBack is not null ? Repair.AsOf : 0;
 
     /// <param name="version">Of <paramref name="before"/>.</param>
     /// <exception cref="RefusedException">The entity has another version, or the state would not be stored as it is given.</exception>
@@ -71,22 +71,11 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             Outcome needs = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now, marks.Restores.WasPutBack);
             outcome.PutBack = needs.PutBack;
             outcome.Timers.Add(needs.Timers);
-            if (machineVersion < EntityRequests.KeptStateVersion)
-            {
-                RepeatedWork.RemoveFrom(outcome);
-            }
-
-            if (outcome.PutBack is not null && machineVersion >= EntityRequests.StepRequestsVersion)
+            if (outcome.PutBack is not null)
             {
                 ulong asOf = Repair.AsOf > 0 ? Repair.AsOf : StepJson.TimeOf(after.Span, "stepSince"u8);
                 outcome.PutBack = new PutBack(outcome.PutBack) { AsOf = Math.Max(1, asOf) };
             }
-        }
-
-        // A new shard has version 1 for a moment.
-        for (int i = 0; i < outcome.PutBack?.Timers.Count && machineVersion is > 1 and < EntityRequests.FirstRunsVersion; i++)
-        {
-            outcome.PutBack.Timers[i].FirstRun = null;
         }
 
         if (outcome.PutBack is not null && version != 0)
@@ -95,22 +84,14 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         }
 
         bool keepsTimers = version != 0 && Repair.AsOf > 0 && outcome.PutBack is { ReplacesTimers: false };
-        if (keepsTimers && machineVersion is 1 or >= EntityRequests.SkippedPeriodsVersion)
+        if (keepsTimers)
         {
             outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
         }
 
-        if (outcome.PutBack is { Sent.Count: > 0 } or { HasIsOfThisCluster: true } && machineVersion is > 1 and < EntityRequests.KeptRepeatsVersion)
-        {
-            // No receiver would handle them.
-            outcome.PutBack = outcome.PutBack.Clone();
-            outcome.PutBack.Sent.Clear();
-            outcome.PutBack.ClearIsOfThisCluster();
-        }
-
         // A repair that names the present version edits the present state. Any other may take a put-back back.
         bool mayTakeBack = marks.Restores.WasPutBack && !(Repair.HasVersion && version != 0);
-        if ((Repair.StateClock != 0 || mayTakeBack) && machineVersion >= EntityRequests.KeptLettersVersion)
+        if (Repair.StateClock != 0 || mayTakeBack)
         {
             outcome.StateClock = Repair.StateClock;
         }
@@ -141,7 +122,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     /// correct.
     /// </summary>
     private Message[] MarksOfEdit(ulong version) =>
-        version == 0 || Repair.Erases || machineVersion < EntityRequests.EventsVersion
+        version == 0 || Repair.Erases
             ? []
             : [new Message { Name = EntityRequests.PutBackEvent, Json = ByteString.CopyFromUtf8("{}") }];
 
@@ -164,7 +145,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             throw new RefusedException($"It was erased at {TextOf(erasure.Time)}. To send its messages all the same, pass --with-erased.");
         }
 
-        // No receiver of an earlier version would handle them.
+        // A line without the time of a backup has nothing to send again.
         if (ImportedAsOf == 0)
         {
             return new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } };
@@ -211,7 +192,6 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             throw new RefusedException(Names.PutBackOvertaken);
         }
 
-        ImportedWork.RequireSameKeys(Repair.PutBack, machineVersion);
         IReadOnlyDictionary<string, CollectionType> declared = types.Find(call.Key.Span)!.Collections;
         if (Repair.PutBack.Collections.FirstOrDefault(each => declared.GetValueOrDefault(each.Name)?.IsList == !each.IsList) is { } other)
         {

@@ -58,7 +58,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
             type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with
             {
                 Flow = Flow,
-                Source = new WorkSource(machineVersion),
+                Source = new WorkSource(HasIds: true),
                 WaitEnds = ends,
             });
         (Outcome outcome, StoredState after) = await (
@@ -67,7 +67,7 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         var result = new TrialResult
         {
             Outcome = outcome,
-            Declarations = type.NewCommit(expectedVersion: 0, machineVersion),
+            Declarations = type.NewCommit(expectedVersion: 0),
             Collections = { outcome.Collections.Count == 0 ? [] : after.Items?.ToStates() ?? [] },
         };
         try

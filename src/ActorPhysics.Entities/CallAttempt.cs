@@ -92,7 +92,7 @@ public sealed class CallAttempt
     /// <summary>Stores a value of up to 16 KiB for later attempts at this call, and returns once it is committed.</summary>
     /// <exception cref="EntityException">The value is too large or cannot be stored. The former checkpoint stays.</exception>
     /// <exception cref="OperationCanceledException">The attempt is over, or its node is cut off.</exception>
-    /// <exception cref="NotSupportedException">No entity has made the call, or its shard still has a replica of release 0.5.0.</exception>
+    /// <exception cref="NotSupportedException">No entity has made the call.</exception>
     public async Task SaveCheckpointAsync<T>(T value)
     {
         ByteString stored = ValueCodec.Of(LibraryConverters.NamingBaseOf(typeof(T)), JsonRole.Reply).Encode(value);

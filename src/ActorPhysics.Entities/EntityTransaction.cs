@@ -103,7 +103,7 @@ public sealed class EntityTransaction
                 await _entities.Services.Flows.SwitchThread();
             }
 
-            copy.Commit ??= type.NewCommit(copy.Row!.Version, copy.Row.MachineVersion);
+            copy.Commit ??= type.NewCommit(copy.Row!.Version);
             (Outcome outcome, StoredState after, UniqueClaim[] claims) = await (_entities.HasNodeCode
                 ? RunHereAsync(type, copy, message)
                 : RemoteHandlers.RunAsync(_entities.Caller, copy, message, _deadline, _cancellation)).ConfigureAwait(false);

@@ -75,14 +75,11 @@ public sealed class ChangeWatchTests : IAsyncLifetime
         await PassTimeUntilAsync(ended);
     }
 
-    [Theory]
-    [InlineData(ResponseOutcome.BadRequest)]
-    [InlineData(ResponseOutcome.NotAuthorized)]
-    [InlineData(ResponseOutcome.Overloaded)]
-    public async Task A_reader_polls_a_node_that_refuses_waits_and_asks_it_again_later(ResponseOutcome refusal)
+    [Fact]
+    public async Task A_reader_polls_a_node_that_refuses_waits_and_asks_it_again_later()
     {
         Task refused = WaitAsync("a");
-        (await HeldAsync(0)).Answer(refusal);
+        (await HeldAsync(0)).Answer(ResponseOutcome.Overloaded);
         await Waiting.Until(() => _clock.HasTimerIn(TimeSpan.FromMilliseconds(4)));
         _clock.Advance(Step);
         await refused.Soon();

@@ -28,7 +28,7 @@ public class RoutingTests
         await using var cluster = new FakeCluster();
         cluster.InterceptStatus = call =>
         {
-            call.Answer(ResponseOutcome.BadRequest);
+            call.Answer(ResponseOutcome.ResultTooLarge);
             return true;
         };
         await using ActorPhysicsClient client = await cluster.ConnectAsync();

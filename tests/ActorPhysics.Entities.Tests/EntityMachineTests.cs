@@ -162,7 +162,7 @@ public sealed class EntityMachineTests
     }
 
     [Fact]
-    public void Stamps_are_counted_from_version_2_on_and_move_with_their_states()
+    public void Stamps_are_counted_from_release_0_4_on_and_move_with_their_states()
     {
         const string One = "{}\r       \t\r", Two = "{}\r      \t \r";
         ScanPage List() => Query(new EntityRequest { Scan = new Scan { Prefix = Bytes("t/"), Limit = 1 } }, ScanPage.Parser);
@@ -171,7 +171,7 @@ public sealed class EntityMachineTests
         Apply(High, State(One));
         Assert.Empty(_machine.Tables.Catalog.Rows[0].Indexes);
 
-        _machineVersion = 2;
+        _machineVersion = EntityVersions.Release04;
         Apply("t/b", State(One));
         Apply(High, State(Two));
         Assert.False(List().HasAllStamps);
@@ -191,14 +191,14 @@ public sealed class EntityMachineTests
     }
 
     [Fact]
-    public void A_rewrite_needs_version_2_and_is_hidden_from_watchers()
+    public void A_rewrite_needs_release_0_4_and_is_hidden_from_watchers()
     {
         Apply(High, State("[1]"));
         EntityRequest rewrite = Commit(High, new Outcome { State = Bytes("[2]"), IsRewrite = true });
-        Assert.Equal(2, _machine.VersionOfCommand(rewrite.ToByteArray()));
+        Assert.Equal(EntityVersions.Release04, _machine.VersionOfCommand(rewrite.ToByteArray()));
         Assert.Equal(MachineOutcome.Refused, _machine.Apply(default, rewrite.ToByteArray(), new ArrayBufferWriter<byte>()));
 
-        _machineVersion = 2;
+        _machineVersion = EntityVersions.Release04;
 
         Assert.Equal(Verdict.Done, Apply(rewrite));
         Assert.Equal(Verdict.Conflict, Apply(rewrite));

@@ -11,7 +11,7 @@ public sealed class ErasedClockTests
     public void A_history_knows_the_clock_of_each_erased_event_at_every_step_of_a_large_erasure()
     {
         const int Step = ErasuresFeature.RowsPerStep;
-        var shard = new TestShard(EntityRequests.KeptStateVersion);
+        var shard = new TestShard(EntityVersions.Release06);
         shard.Commit("t/a", new Outcome { Events = { Enumerable.Repeat(new Message { Name = "event" }, (2 * Step) + 100) } });
         int[] numbers = [1, Step, Step + 1, 2 * Step, (2 * Step) + 1, (2 * Step) + 100];
         uint[] hashes = [.. numbers.Select(number => EventRows.HashOfClock(ReadFrom(number).Events[0].Clock))];

@@ -17,13 +17,13 @@ public sealed class FeedErasureTests
     private const int Others = 3000;
 
     [Theory]
-    [InlineData(EntityRequests.ErasureMarkVersion)]
-    [InlineData(EntityRequests.FeedPassVersion)]
+    [InlineData(EntityVersions.Release04)]
+    [InlineData(EntityVersions.Release05)]
     public void No_watcher_sees_an_erased_state_and_the_store_loses_it(int version)
     {
         TestShard shard = Filled(version);
         Erase(shard, "t/x");
-        Assert.Equal(version == EntityRequests.FeedPassVersion, HasSecret(shard, "x"));
+        Assert.Equal(version == EntityVersions.Release05, HasSecret(shard, "x"));
         Put(shard, "t/x", "again");
 
         // The pass has left the first state of this one behind.
@@ -48,7 +48,7 @@ public sealed class FeedErasureTests
     [InlineData(true)]
     public void An_unfinished_erasure_goes_on_after_a_split_and_a_restore(bool splits)
     {
-        TestShard shard = Filled(EntityRequests.FeedPassVersion);
+        TestShard shard = Filled(EntityVersions.Release05);
         Erase(shard, "t/x");
         TestShard next = splits ? SplitOff(shard) : shard.Restore(incarnation: 8);
         Assert.True(HasSecret(next, "x"));
@@ -65,7 +65,7 @@ public sealed class FeedErasureTests
     [Fact]
     public void More_erasures_than_one_step_takes_all_end()
     {
-        TestShard shard = Filled(EntityRequests.FeedPassVersion);
+        TestShard shard = Filled(EntityVersions.Release05);
         for (int i = 0; i < Others; i++)
         {
             Erase(shard, $"t/{i}");
@@ -94,7 +94,7 @@ public sealed class FeedErasureTests
         using IStateCapture part = giver.Machine.Partition(moving, ShardingKind.Ordered);
         part.WriteTo(bytes);
         bytes.Position = 0;
-        var taker = new TestShard(EntityRequests.FeedPassVersion);
+        var taker = new TestShard(EntityVersions.Release05);
         taker.Machine.Absorb(bytes);
         return taker;
     }

@@ -42,7 +42,7 @@ public sealed class LaterErasureTests
     [InlineData("transaction", $"t/other {Person}")]
     public void What_an_erasure_has_caused_is_named_until_it_is_dropped_even_after_a_second_erasure(string kind, string named)
     {
-        TestShard shard = kind == "earlier release" ? new TestShard(EntityRequests.ProcessVersion) : _shard;
+        TestShard shard = kind == "earlier release" ? new TestShard(EntityVersions.Release05) : _shard;
         shard.Apply(Storing(Person, Secret));
         TestShard later = shard.Restart();
         later.Wait(1000);
@@ -129,7 +129,7 @@ public sealed class LaterErasureTests
 
     [Fact]
     public void A_kept_state_waits_until_all_replicas_can_store_it() =>
-        Assert.Equal(EntityRequests.KeptStateVersion, EntityRequests.VersionOf(Storing(Person, "{}", new Outcome { Erases = true })));
+        Assert.Equal(EntityVersions.Release06, EntityRequests.VersionOf(Storing(Person, "{}", new Outcome { Erases = true })));
 
     [Fact]
     public void A_large_kept_state_is_not_stored_as_edits_of_the_erased_one()

@@ -62,22 +62,16 @@ public sealed class SpellingTests
     public void A_fingerprint_keeps_its_escapes() =>
         Assert.Equal(Escaped(new Prompt(Long)), ValueCodec.Of(typeof(Prompt), JsonRole.Request).EncodeCanonically(new Prompt(Long)));
 
-    [Theory]
-    [InlineData(EntityRequests.ProcessVersion, 1, false)]
-    [InlineData(EntityRequests.ProcessVersion, 50, true)]
-    [InlineData(EntityRequests.LongCallsVersion, 1, true)]
-    public void A_call_has_one_body_and_is_packed_only_for_a_version_that_unpacks_it(int version, int calls, bool isPacked)
+    [Fact]
+    public void A_packed_call_keeps_its_body_and_needs_a_version_that_unpacks_it()
     {
-        var outcome = new Outcome();
-        outcome.Sends.Add(Enumerable.Range(0, calls).Select(_ => new Send { Message = ServiceRequests.ToMessage("Prompt", new Prompt(Long)) }));
-
-        outcome.FitSendsTo(version);
+        var outcome = new Outcome { Sends = { new Send { Message = ServiceRequests.ToMessage("Prompt", new Prompt(Long)) } } };
 
         int needed = EntityRequests.VersionOf(new EntityRequest { Commit = new Commit { Outcomes = { outcome } } });
         Assert.Equal(Escaped(new Prompt(Long)), CallBodies.Of(outcome.Sends[0].Message));
-        Assert.Equal(isPacked, outcome.Sends[0].Message.Json != Escaped(new Prompt(Long)));
+        Assert.NotEqual(Escaped(new Prompt(Long)), outcome.Sends[0].Message.Json);
         Assert.Equal(new Prompt(Long), ServiceRequests.Read(typeof(Prompt), outcome.Sends[0].Message.Json.Memory));
-        Assert.Equal(isPacked, needed == EntityRequests.LongCallsVersion);
+        Assert.Equal(EntityVersions.Release06, needed);
     }
 
     [Fact]

@@ -9,7 +9,7 @@ namespace ActorPhysics.Entities.Tests;
 /// <summary>A scrub finds what the erasures of release 0.4.0 have left, and nothing that came later.</summary>
 public sealed class UntracedTests
 {
-    private readonly TestShard _shard = new(EntityRequests.EventsVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release04);
 
     [Theory]
     [InlineData(false)]
@@ -20,7 +20,7 @@ public sealed class UntracedTests
         Send("t/alive", isDead);
         _shard.Commit("t/alive", TestShard.Sending(Enumerable.Repeat(TestShard.Call("cards"), 600)));
         Erase("t/erased");
-        _shard.Raise(EntityRequests.KeptStateVersion);
+        _shard.Raise(EntityVersions.Release06);
         Assert.Equal(["t/erased"], Search().Entities);
 
         _shard.Commit("t/deleted", new Outcome { Deleted = true, Sends = { TestShard.Message("t/other") } });
@@ -42,10 +42,10 @@ public sealed class UntracedTests
     }
 
     [Theory]
-    [InlineData(EntityRequests.EventsVersion, "kpay", "", true)]
-    [InlineData(EntityRequests.ProcessVersion, "kpay", "n", false)]
-    [InlineData(EntityRequests.ProcessVersion, "kpay/tenant", "", false)]
-    [InlineData(EntityRequests.KeptStateVersion, "kpay", "", false)]
+    [InlineData(EntityVersions.Release04, "kpay", "", true)]
+    [InlineData(EntityVersions.Release05, "kpay", "n", false)]
+    [InlineData(EntityVersions.Release05, "kpay/tenant", "", false)]
+    [InlineData(EntityVersions.Release06, "kpay", "", false)]
     public void Only_a_result_without_links_is_reported(int version, string receipt, string mark, bool isReported)
     {
         _shard.Raise(version);

@@ -129,8 +129,8 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     }
 
     /// <summary>
-    /// Raises the version of a group that holds nothing yet, without waiting for a founder that is out of reach. If that
-    /// has an older build, its replica halts until it is upgraded.
+    /// Raises the version of a group that cannot be served at its present one, without waiting for a member that is out
+    /// of reach. If that has an older build, its replica halts until it is upgraded.
     /// </summary>
     /// <returns>False if a member that can be reached supports no higher version.</returns>
     public bool TryRaiseFirstVersion()

@@ -144,7 +144,7 @@ internal static class LaterErasures
     /// <summary>The tombstone is the original one, because exports and messages of the former cluster are judged by it.</summary>
     private static void Erase(EntityTables tables, Coordinate at, LogTime now, Tombstone erasure)
     {
-        var context = new ApplyContext(at, Ordinal: default, now) { MachineVersion = EntityRequests.TombstoneVersion };
+        ApplyContext context = FixedRules.OfRepeatedErasure(at, now);
         var outcome = new Outcome { Deleted = true, Erases = true, CancelsCalls = erasure.CancelsCalls };
         var commit = new Commit { ExpectedVersion = tables.Rows.ReadHead(erasure.Key.Span).Version, Outcomes = { outcome } };
         tables.RaiseClock(erasure.Clock);

@@ -9,8 +9,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Machine;
 
 /// <summary>
-/// Before version 3 of the machine, as in release 0.3.0, timers, messages and calls go through the group's outbox. This serves only the logs of that
-/// time, and a cluster that is being upgraded.
+/// Under version 1 of the machine, timers, messages and calls go into the group's outbox. Released logs hold such
+/// commands, from release 0.3.0 and from the first moments of new shards.
 /// </summary>
 internal sealed class OutboxWorkFeature : Feature
 {

@@ -111,7 +111,7 @@ internal sealed class EntityTables
     /// <summary>Call before an entry may tick. In a new epoch, the clock moves to just before the time, and the gap is noted.</summary>
     public void NoteEpoch(in ApplyContext context)
     {
-        if (context.MachineVersion >= EntityRequests.KeptStateVersion && EpochGaps.IsNewEpoch(context.Coordinate))
+        if (context.MachineVersion >= EntityVersions.Release06 && EpochGaps.IsNewEpoch(context.Coordinate))
         {
             ulong last = Clock;
             EpochGaps.Begin(context.Coordinate, last, next: Tick(context.Time));

@@ -181,11 +181,6 @@ internal sealed class AttemptRunner : ITimerTarget
     /// <summary>Callable from any thread.</summary>
     private Task SaveCheckpointAsync(Attempt attempt, ByteString checkpoint)
     {
-        if (!attempt.CanSaveCheckpoints)
-        {
-            throw new NotSupportedException("A checkpoint cannot be stored until every replica of the entity's shard runs a release after 0.5.0.");
-        }
-
         if (checkpoint.Length > _reporter.RoomBeside(attempt.ToSettlement(SettlementKind.Checkpoint)))
         {
             throw new EntityException(EntityFailure.TooLarge, "The checkpoint does not fit into limits.max-command-bytes.");

@@ -125,7 +125,7 @@ internal sealed class ReportHandler(EntityShard shard, HostedGroup group, ByteSt
         };
     }
 
-    private bool IsHere(Settlement report) => shard.Leader is { Engine.State.MachineVersion: >= EntityRequests.LongCallsVersion } leader
+    private bool IsHere(Settlement report) => shard.Leader is { } leader && !FirstRaise.IsLacking(leader)
         && leader.Ownership?.Owns(EntityKeys.EntityOf(report.Lane.Span)) != false;
 
     /// <summary>Null if the attempt is over, and the report of no use.</summary>

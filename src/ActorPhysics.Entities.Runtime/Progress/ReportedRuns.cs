@@ -10,7 +10,7 @@ internal static class ReportedRuns
 
     public static void NoteIn(AttemptResult result, Attempt attempt)
     {
-        if (attempt.CanSaveCheckpoints && !OwedQueues.IsOfEntities(attempt.Item.Queue) && RunOf(attempt, result) is { } run)
+        if (!OwedQueues.IsOfEntities(attempt.Item.Queue) && RunOf(attempt, result) is { } run)
         {
             result.Settlement.ProgressRun = run;
         }

@@ -144,8 +144,8 @@ internal sealed class ShardProgress(EntityShard shard, HostedGroup group) : ITim
     {
         RequestRefusal? refusal = group.Actor is { Role: not LineRole.Leader } follower ? ReplicaRequests.LeaderKnownTo(follower) : NotReady;
 
-        // A new leader knows all calls and erasures once it has applied an entry of its own epoch. Earlier versions list no ends.
-        if (shard.Leader is { IsStopped: false, Engine.State.MachineVersion: >= EntityRequests.LongCallsVersion } leader
+        // A new leader knows all calls and erasures once it has applied an entry of its own epoch.
+        if (shard.Leader is { IsStopped: false } leader && !FirstRaise.IsLacking(leader)
             && leader.Progress.Applied.LeaderEpoch == leader.Epoch)
         {
             shard.Read(tables => refusal = RefusalOfKey(leader, key) ?? Serve(tables, leader.Epoch));

@@ -89,7 +89,7 @@ internal sealed class LocalCall(EntityRuntime runtime, ShardReader shard, Entity
         {
             Flow = _flow,
             Time = new WatchedClock(runtime.Services.Time, _flow),
-            Source = new WorkSource(_basis.MachineVersion),
+            Source = new WorkSource(HasIds: true),
             WaitEnds = _basis.Ends,
         };
         CallReply? reply = null;
@@ -162,5 +162,5 @@ internal sealed class LocalCall(EntityRuntime runtime, ShardReader shard, Entity
 
     /// <summary>What the handler sees.</summary>
     /// <param name="Ends">Null unless the entity is a process.</param>
-    internal readonly record struct Basis(ulong Version, StoredState State, DateTimeOffset Now, int MachineVersion, WaitEnds? Ends);
+    internal readonly record struct Basis(ulong Version, StoredState State, DateTimeOffset Now, WaitEnds? Ends);
 }

@@ -166,7 +166,7 @@ internal sealed class ShardReader(EntityRuntime runtime, HostedGroup group, Repl
             StoredState state = runtime.States.Load(Tables, call.Key, head);
             state = head.Collections.Count == 0 ? state : state with { Items = ItemsOf(call.Key, head) };
             WaitEnds? ends = call.Type.IsProcess ? StepsFeature.Read(Tables, call.Key) : null;
-            call.OnConfirmed(new LocalCall.Basis(head.Version, state, now, replica.Engine.State.MachineVersion, ends));
+            call.OnConfirmed(new LocalCall.Basis(head.Version, state, now, ends));
             return true;
         }
         catch (InvariantViolationException storeFailed)

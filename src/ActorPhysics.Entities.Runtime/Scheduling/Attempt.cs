@@ -20,12 +20,6 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 
     public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
 
-    /// <summary>Whether the shard still derives ids as release 0.5.0 does.</summary>
-    public bool HasLegacyKeys { get; init; }
-
-    /// <summary>Whether the shard cannot store <see cref="SkippedPeriods"/> yet.</summary>
-    public bool ForgetsSkippedPeriods { get; init; }
-
     /// <summary>When the scheduler began, or the paused queues last changed.</summary>
     public LogTime ServingSince { get; set; }
 
@@ -34,12 +28,6 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 
     /// <summary>What this leader knows of the failed attempts at a call; null if nothing.</summary>
     public Func<OwedItem, FailedAttempts?> FailuresOf { get; init; } = static _ => null;
-
-    /// <summary>Whether the shard's version can store attempts and checkpoints.</summary>
-    public bool CanLogAttempts { get; init; }
-
-    /// <summary>Whether the shard's version can store why a message is given up, ahead of its dead letter.</summary>
-    public bool CanStoreCloseReasons { get; init; }
 
     /// <summary>Whether a commit of this entity can settle what the shard owes it.</summary>
     public Func<ByteString, bool> IsLocal { get; init; } = static _ => false;
@@ -119,8 +107,6 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     /// <summary>Whether it begins only once its <see cref="Record"/> is committed.</summary>
     public bool IsLogged => Record is { Serial: > 0 };
 
-    public bool CanSaveCheckpoints => view.CanLogAttempts;
-
     /// <summary>Null unless this process makes it at another system.</summary>
     public RunningCall? Call { get; set; }
 
@@ -147,7 +133,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     {
         Key = Item.Call.Key,
         Close = RepeatedWork.WithoutFirstRun(ToOrigin()),
-        CloseReason = view.CanStoreCloseReasons && Owner.SequenceEqual(Item.Call.Key.Span) ? reason : "",
+        CloseReason = Owner.SequenceEqual(Item.Call.Key.Span) ? reason : "",
     };
 
     public void CreateRecord()
@@ -155,7 +141,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
         ulong timeIsUp = BeganAt.UnixMilliseconds + (ulong)policy.Timeout.TotalMilliseconds;
         Record = view.NewRecord();
         Record.Number = Item.Attempts + 1;
-        Record.Serial = view.CanLogAttempts && (policy.LogsAttempts || Item.IsAtMostOnce || Item.IsAlwaysLogged) ? Item.Starts + 1 : 0;
+        Record.Serial = policy.LogsAttempts || Item.IsAtMostOnce || Item.IsAlwaysLogged ? Item.Starts + 1 : 0;
         Record.StartedAt = BeganAt.UnixMilliseconds;
         Record.Deadline = Item.Deadline == 0 ? timeIsUp : Math.Min(timeIsUp, Item.Deadline);
         Record.IsLast = IsLast;

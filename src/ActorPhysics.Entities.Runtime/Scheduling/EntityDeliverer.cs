@@ -49,8 +49,12 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 return ofRun;
             }
 
-            reply ??= CallReply.Parser.ParseFrom((await SendAsync(call, timeout).ConfigureAwait(false)).Result.Span);
+            reply ??= await SendAsync(call, timeout).ConfigureAwait(false);
             result = ResultOf(attempt, reply);
+        }
+        catch (RequestRefusedException refusal) when (AwaitsUpgrade(call, refusal))
+        {
+            result = AttemptResult.Postponed();
         }
         catch (Exception fault)
         {
@@ -209,7 +213,17 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         return call;
     }
 
-    /// <summary>Null if the receiver's leader takes no such run, as one of release 0.5.0 does not.</summary>
+    /// <summary>
+    /// A leader of release 0.6.0 refuses a job's message that must not create its receiver. Without that mark it could
+    /// bring a deleted entity back, so it waits for an upgraded leader.
+    /// </summary>
+    private static bool AwaitsUpgrade(EntityCall call, RequestRefusedException refusal) =>
+        refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is { NeedsEntity: true };
+
+    private async ValueTask<CallReply> SendAsync(EntityCall call, TimeSpan timeout) => CallReply.Parser.ParseFrom(
+        (await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false)).Result.Span);
+
+    /// <summary>Null if the head must travel alone.</summary>
     private async Task<AttemptResult?> TrySendRunAsync(Attempt head, TimeSpan timeout)
     {
         EntityCall call = CallOf(head);
@@ -219,7 +233,8 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         {
             response = await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.TooLarge)
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.TooLarge
+            || call.Followers.Rows.Append(call).Any(each => AwaitsUpgrade(each, refusal)))
         {
             return null;
         }
@@ -254,42 +269,6 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 
     /// <summary>False once an operator has requeued the message.</summary>
     private bool IsChosenByJob(Attempt attempt) => attempt.Item.ClosedReceipts == 0 && types.Find(attempt.Owner)?.State == typeof(JobState);
-
-    private async ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(EntityCall call, TimeSpan timeout)
-    {
-        try
-        {
-            return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest
-            && call.Queued is not (null or { UnsentSince: 0, IsFromHold: false, FirstSentAt: 0 }))
-        {
-            // The receiver's shard has noted no import.
-            var unmarked = new Queued(call.Queued) { UnsentSince = 0, IsFromHold = false, FirstSentAt = 0 };
-            return await SendAsync(new EntityCall(call) { Queued = unmarked }, timeout).ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Origin.FirstRun is not null)
-        {
-            // The receiver's leader runs an earlier release. The time of sending still tells it the message's age.
-            return await SendAsync(new EntityCall(call) { Origin = RepeatedWork.WithoutFirstRun(call.Origin) }, timeout).ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Settles is not null)
-        {
-            // The receiver has moved to a shard whose leader runs an earlier release.
-            return await SendAsync(new EntityCall(call) { Settles = null }, timeout).ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is not null)
-        {
-            // The receiver's leader does not know tombstones yet.
-            return await SendAsync(new EntityCall(call) { Queued = null }, timeout).ConfigureAwait(false);
-        }
-        catch (RequestRefusedException refusal)
-            when (refusal.Outcome == ResponseOutcome.BadRequest && call.Clone() is var plain && plain.Message.DropMereTrace())
-        {
-            // The receiver's leader does not know contexts yet.
-            return await caller.SendAsync(plain, timeout, CancellationToken.None).ConfigureAwait(false);
-        }
-    }
 
     /// <summary>Delivers a message for which no handler runs. It is never given up.</summary>
     private async Task<AttemptResult> TellMachineAsync(Attempt attempt)

@@ -47,7 +47,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     public MonotonicTime Plan(ShardView view, List<Attempt> begun)
     {
         Array.ForEach(_readers, static reader => reader.Resume());
-        MonotonicTime limiterWake = view.CanLogAttempts && !OwedQueues.IsOfEntities(name) ? PlanLimit(view) : MonotonicTime.Never;
+        MonotonicTime limiterWake = OwedQueues.IsOfEntities(name) ? MonotonicTime.Never : PlanLimit(view);
 
         // The deadlines of one key's backlog must leave room for the starts of other keys.
         while (_unsettled < (_limiter is null ? MaxUnsettled : MaxUnsettled / 2) && Peek(view, LaneState.Ending) is { } ending)
@@ -206,11 +206,6 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         if (OwedQueues.IsOfEntities(name))
         {
             slots = name == OwedQueues.Timers ? view.Pressure.SlotsOfTimers(slots) : view.Pressure.SlotsOfMessages(slots);
-        }
-        else if (_limiter is null)
-        {
-            // A shard of an earlier version has no gates.
-            slots = Math.Min(slots, _throttle.Policy.MaxRunningPerKey ?? slots);
         }
 
         while (_unsettled < MaxUnsettled && _throttle.InFlight + _logged.Count < slots)

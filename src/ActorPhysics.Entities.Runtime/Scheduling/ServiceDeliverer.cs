@@ -37,9 +37,6 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         bool isWhole = earlier?.IsWhole ?? item.Attempts == 0;
         bool isSetAside = false;
 
-        // A logged attempt may outlive the replica.
-        bool keepsErrors = replica.Engine.State.MachineVersion >= EntityRequests.EventsVersion;
-
         TimeSpan timeout = runtime.Caller.AllowBreakpoints(attempt.Policy.Timeout);
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
         EffectDelivery pending = Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1);
@@ -64,7 +61,6 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
                 return;
             }
 
-            result = keepsErrors ? result : result with { Error = null };
             AttemptResult end = ResultOf(attempt, call, result);
             end.Settlement.IsFenced = result.Outcome == DeliveryOutcome.Fenced;
             if (end.Settlement.Kind == SettlementKind.Retry && call.WantsAnswer)

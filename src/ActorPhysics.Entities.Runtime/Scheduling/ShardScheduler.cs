@@ -39,7 +39,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     private LeaderEpoch _lastEpoch;
 
     // What the last plan saw.
-    private (EntityTables? Tables, long Revision, PausedQueues? Paused, bool CanLog, KeyOwnership? Keys) _seen;
+    private (EntityTables? Tables, long Revision, PausedQueues? Paused, KeyOwnership? Keys) _seen;
     private PausedQueues _paused = PausedQueues.None;
     private TimerHandle _timer;
     private bool _isPosted;
@@ -58,12 +58,19 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     /// <summary>A new leader first applies an entry of its own epoch, so that it knows every settlement of the one before.</summary>
     private bool MayDeliver =>
-        _replica is { Role: LineRole.Leader, KeepsState: true, IsStopped: false, Engine.State.Queues.AreStored: true }
-            && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
+        IsLeading && !FirstRaise.IsLacking(_replica) && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
+
+    private bool IsLeading => _replica is { Role: LineRole.Leader, KeepsState: true, IsStopped: false };
+
+    /// <summary>
+    /// Older data may owe work, which must not wait for a call or for a member that is down. A new shard owes none, so
+    /// it leaves its founders time to start.
+    /// </summary>
+    private bool NeedsRaise => IsLeading && FirstRaise.IsLacking(_replica)
+        && (_replica.Engine.State.MachineVersion > 1 || !_replica.Outbox.Pending.IsEmpty
+            || Machine.Tables.Catalog.Rows.Any(static type => type.Entities > 0));
 
     private EntityMachine Machine => _replica.Machine<EntityMachine>();
-
-    private bool CanLog => _replica.Engine.State.MachineVersion >= EntityRequests.LongCallsVersion;
 
     private bool HaveKeysMoved => !ReferenceEquals(_replica.Ownership, _seen.Keys);
 
@@ -72,8 +79,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     {
         bool isNews = MayDeliver
             ? _term?.Epoch != _replica.Epoch || Machine.OwedRevision != _seen.Revision || _replica.Outbox.Paused != _seen.Paused
-                || CanLog != _seen.CanLog || HaveKeysMoved
-            : _term is not null;
+                || HaveKeysMoved
+            : _term is not null || NeedsRaise;
         if (isNews)
         {
             Post();
@@ -119,6 +126,11 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         {
             EndTerm();
             _seen = default;
+            if (NeedsRaise && FirstRaise.IsAwaitedBy(_replica))
+            {
+                _timer = _node.Loop.SetTimer(_node.Loop.Now + PauseAfterLostCommand, this, tag: 0);
+            }
+
             return;
         }
 
@@ -188,18 +200,14 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         }
 
         _paused = _replica.Outbox.Paused == _seen.Paused ? _paused : _node.Policies.InForce(_replica.Outbox.Paused);
-        _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused, CanLog, _replica.Ownership);
+        _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused, _replica.Ownership);
         DeclareAtMostOnce(term, tables);
         var view = new ShardView(tables, _paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
-            HasLegacyKeys = _replica.Engine.State.MachineVersion < EntityRequests.KeptStateVersion,
-            ForgetsSkippedPeriods = _replica.Engine.State.MachineVersion < EntityRequests.SkippedPeriodsVersion,
             Pressure = _node.ClientPressure.At(_node.Loop.Now),
             Tenants = _runtime.Caller.Tenants,
             FailuresOf = term.Services.FailuresOf,
-            CanLogAttempts = CanLog,
-            CanStoreCloseReasons = _replica.Engine.State.MachineVersion >= EntityRequests.UndoneMessagesVersion,
-            IsLocal = entity => CanLog && _replica.Ownership?.Owns(entity.Span) != false,
+            IsLocal = entity => _replica.Ownership?.Owns(entity.Span) != false,
             MaxRunBytes = Math.Min(MaxRunBytes, _node.Options.Limits.MaxCommandBytes / 2),
             IsDraining = _runtime.Drain.HasBegun,
             NewRecord = () => _runtime.Attempts.NewRecord(_replica.Group, term.Epoch),
@@ -217,7 +225,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             Begin(term, attempt);
         }
 
-        if (CanLog && term.Audit.Plan(tables, view.Now) is [_, ..] checks)
+        if (term.Audit.Plan(tables, view.Now) is [_, ..] checks)
         {
             _ = Task.WhenAll(checks.Select(check => _runtime.Deliverer.CheckAsync(check, TicketAudit.Interval)));
         }
@@ -252,7 +260,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     {
         QueueNames own = _runtime.Attempts.AtMostOnce;
         bool isDeclared = tables.Catalog.AtMostOnce?.Equals(own) ?? own.Names.Count == 0;
-        if (CanLog && !isDeclared && !term.IsDeclaring)
+        if (!isDeclared && !term.IsDeclaring)
         {
             term.IsDeclaring = true;
             byte[] command = EntityRequests.Encode(new Settlements { AtMostOnce = own });
@@ -266,12 +274,6 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     private void Begin(Term term, Attempt attempt)
     {
-        if (attempt.Policy.MaxRunningPerKey is not null && !CanLog)
-        {
-            string detail = $"{_replica.Group} limits only its own calls until all its replicas run this release.";
-            _node.Failures.Report($"The max-running-per-key of '{attempt.Item.Queue}'", "earlier release", detail, fault: null);
-        }
-
         if (OwedQueues.IsOfEntities(attempt.Item.Queue))
         {
             _ = DeliverAsync(term, attempt);

@@ -112,7 +112,7 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
     }
 
     private static bool KeepsStamps(ReplicaActor leader) =>
-        leader.KeepsState && leader.Engine.State is { Machine: EntityMachine, MachineVersion: >= StateStamp.MachineVersion };
+        leader.KeepsState && leader.Engine.State.Machine is EntityMachine && !FirstRaise.IsLacking(leader);
 
     private void Plan(GroupId group, EntityType type)
     {
@@ -127,7 +127,7 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
             var any = new Scan { Prefix = type.Prefix, Limit = 1 };
             if (runtime.ReadShard(group, tables => EntityQueries.Scan(tables, any))?.Rows is [var first])
             {
-                var empty = new EntityRequest { Key = first.Key, Commit = type.NewCommit(expectedVersion: 0, runtime.MachineVersionOf(group)) };
+                var empty = new EntityRequest { Key = first.Key, Commit = type.NewCommit(expectedVersion: 0) };
                 runtime.TellShard(group, CommandKind.User, EntityRequests.Encode(empty), static _ => { });
             }
         }

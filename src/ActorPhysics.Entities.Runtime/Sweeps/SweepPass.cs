@@ -59,7 +59,7 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
         _openCommits = _page.Count;
         foreach ((EntityRow row, ByteString state) in _page)
         {
-            Commit commit = type.NewCommit(row.Version, Runtime.MachineVersionOf(group));
+            Commit commit = type.NewCommit(row.Version);
             commit.Version = Runtime.NewVersion();
             commit.Outcomes.Add(new Outcome { State = state, IsRewrite = true });
             Runtime.TellShard(group, CommandKind.User, EntityRequests.Encode(new EntityRequest { Key = row.Key, Commit = commit }), OnCommitted);

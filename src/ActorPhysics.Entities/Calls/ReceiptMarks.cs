@@ -8,8 +8,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Calls;
 
 /// <summary>
-/// Keeps a mark with the stored reply of an idempotency key, which says under which request values the key was used. Where release 0.5.0 may read
-/// it, it is a text in the field that the reply does not use. See docs/design/tenants.md.
+/// Keeps a mark with the stored reply of an idempotency key, which says under which request values the key was used. In a receipt of
+/// release 0.5.0 or of a transaction, it is a text in the field that the reply does not use. See docs/design/tenants.md.
 /// </summary>
 internal static class ReceiptMarks
 {
@@ -18,18 +18,6 @@ internal static class ReceiptMarks
     /// <summary>Null if the call's reply has no mark.</summary>
     public static CallerMark? Read(CallReply reply) =>
         reply.Caller ?? (ReadText(reply).Split(' ') is [var tenant, var all] ? new CallerMark { Tenant = tenant, AllValues = all } : null);
-
-    public static void Write(CallReply reply, CallerMark mark, int machineVersion)
-    {
-        if (machineVersion >= EntityRequests.KeptStateVersion)
-        {
-            reply.Caller = mark;
-        }
-        else
-        {
-            WriteText(reply, $"{mark.Tenant} {mark.AllValues}");
-        }
-    }
 
     /// <summary>Empty if the reply has no such text.</summary>
     public static string ReadText(CallReply reply) => reply.Kind switch

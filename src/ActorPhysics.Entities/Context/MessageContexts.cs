@@ -46,17 +46,4 @@ internal static class MessageContexts
             context.TraceParent, context.TraceState is "" ? null : context.TraceState, isRemote: true, out ActivityContext trace)
             ? trace
             : default;
-
-    /// <summary>For a node or shard that does not know contexts yet. A trace may be lost, but values are never dropped.</summary>
-    /// <returns>Whether the message had such a context.</returns>
-    public static bool DropMereTrace(this Message? message)
-    {
-        if (message?.Context is not { Values.Count: 0 })
-        {
-            return false;
-        }
-
-        message.Context = null;
-        return true;
-    }
 }

@@ -35,7 +35,7 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         }
 
         State.StartedAt = Now;
-        string? cause = Context.Source.TakesCauses ? CreateStart() : null;
+        string? cause = Context.Source.HasIds ? CreateStart() : null;
         if (Context.Source.RepeatsLegacy || (cause is null && Context.Source.MayRepeat))
         {
             Context.Send(GetType(), Id, new HeldJob<TMessage>(start, After: "", cause));

@@ -32,8 +32,10 @@ internal static class BackupErasures
         BackupShards.Load(section, shard =>
         {
             EntityTables tables = ((EntityMachine)shard.Machine).Tables;
-            int version = Math.Max(shard.MachineVersion, tables.Catalog.LastErasure == 0 ? 0 : EntityRequests.TombstoneVersion);
-            var context = new ApplyContext(shard.Applied, Ordinal: default, shard.Time) { MachineVersion = version };
+            bool hasOnlyRepeatedErasures = tables.Catalog.LastErasure != 0 && shard.MachineVersion < EntityVersions.Release05;
+            ApplyContext context = hasOnlyRepeatedErasures
+                ? FixedRules.OfRepeatedErasure(shard.Applied, shard.Time)
+                : new ApplyContext(shard.Applied, Ordinal: default, shard.Time) { MachineVersion = shard.MachineVersion };
             while (Array.Find(Feature.All, each => each.IsRemoving(tables, tables.Clock)) is { } feature)
             {
                 feature.Step(tables, context);

@@ -89,7 +89,7 @@ internal sealed class BackupStates
     private void NoteShard(ReplicatedState shard)
     {
         _headStarts = new ExportedHeadStarts(shard.MachineVersion, shard.Time);
-        _hasLegacyShard |= shard.MachineVersion < EntityRequests.KeptLettersVersion;
+        _hasLegacyShard |= shard.MachineVersion < EntityVersions.Release06;
         _isNearUpgrade |= UntimedReceipts.IsNearUpgrade(((EntityMachine)shard.Machine).Tables, shard.Time.UnixMilliseconds);
         _transactions.Add(shard);
         _writersInShard.Clear();

@@ -21,17 +21,6 @@ internal static class ImportedWork
         line.Awaited.Select(work => ExportedRequests.AnswerIdOf(work, entity)).ToHashSet()
             .IsSubsetOf(present.Pending.Select(static work => work.ComingAnswer));
 
-    /// <param name="machineVersion">A new shard has version 1 for a moment, during which a put-back waits.</param>
-    /// <exception cref="RefusedException">The shard would ignore the line's marks.</exception>
-    public static void RequireSameKeys(PutBack line, int machineVersion)
-    {
-        if (machineVersion is > 1 and < EntityRequests.FirstRunsVersion && IsOfUpgradedShard(line))
-        {
-            throw new RefusedException("Its timers or requests are from an upgraded cluster, and could get other idempotency keys here. "
-                + "Import it once all nodes are upgraded.");
-        }
-    }
-
     /// <summary>
     /// For an entity that exists. If it has lived here since a backup from before the upgrade, its timers that fell due after that have had the
     /// present ids. One that was put back before may have come from another cluster.

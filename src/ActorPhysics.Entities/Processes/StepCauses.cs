@@ -39,7 +39,7 @@ internal sealed class StepCauses
         _waits = StoredWait.AllOf(State);
         _stored = WaitCause.Of(State, _entity);
         _stepCount = State.StepCount;
-        _handled = context.Source.TakesCauses ? context.Source.Id : null;
+        _handled = context.Source.HasIds ? context.Source.Id : null;
         _cause = _handled;
     }
 
@@ -52,11 +52,10 @@ internal sealed class StepCauses
 
     private WaitEnds Ends => _context.Process!.Ends;
 
-    private bool MarksRepeats => _context.Source.MachineVersion >= EntityRequests.FirstRunsVersion;
-
     /// <summary>Whether a lost history may have used the ids that derive from the stored wait or from the handled work.</summary>
     private bool IsRepeated =>
-        MarksRepeats && (_context.Source.MayRepeat || _stored is { IsRepeated: true } || Ends is { HasDelayDue: true, IsDelayNew: false });
+        _context.Source.HasIds
+        && (_context.Source.MayRepeat || _stored is { IsRepeated: true } || Ends is { HasDelayDue: true, IsDelayNew: false });
 
     private ulong WaitsSince => (ulong)Math.Max(0, State.StepSince?.ToUnixTimeMilliseconds() ?? 0);
 
@@ -65,7 +64,7 @@ internal sealed class StepCauses
     /// <summary>Call before the stored wait's step runs, or is put off.</summary>
     public void OnEnded(StoredWait wait)
     {
-        _hasEnded = _context.Source.TakesCauses && !HasMoved;
+        _hasEnded = _context.Source.HasIds && !HasMoved;
         bool hasRival = Array.Exists(_waits, other => other != wait && other.Then == wait.Then);
         _hasMetRival |= hasRival && wait.Kind == StoredWait.Condition;
         if (hasRival && IsStoredWaitLegacy && FindLostMs() is { } lostMs)
@@ -146,7 +145,7 @@ internal sealed class StepCauses
             _context.Type.Types.SubjectWarnings.CheckRound(_context.Outcome, _stored.Id, _context.Type, logger);
         }
 
-        if (!_context.Source.TakesCauses || _context.Outcome.Deleted || State.GetWaits().Length == 0)
+        if (!_context.Source.HasIds || _context.Outcome.Deleted || State.GetWaits().Length == 0)
         {
             return;
         }
@@ -175,7 +174,7 @@ internal sealed class StepCauses
         {
             SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause)}"));
         }
-        else if (step == stepOfDelay && MarksRepeats && Ends.IsDelayNew && !IsRepeated)
+        else if (step == stepOfDelay && _context.Source.HasIds && Ends.IsDelayNew && !IsRepeated)
         {
             // A restore may undo this request, and the delay then repeats the step. A request after a restore is new work.
             SwitchTo(wait);
@@ -207,7 +206,7 @@ internal sealed class StepCauses
     /// <summary>The head start of a step to which another wait may have led in a lost history, under the same ids.</summary>
     private ulong FindHeadStartOfRival() => _context.Source switch
     {
-        { MachineVersion: < EntityRequests.FirstRunsVersion } => 0,
+        { HasIds: false } => 0,
         { Restores.FirstRunOfDelay: { } first } => Math.Max(first.To - first.From, ClockSkew.MaxMs) | HeadStart.PutBackMark,
         { Restores.RestoredAt: var restoredAt } => WaitsSince + ClockSkew.MaxMs < restoredAt ? restoredAt - WaitsSince : 0,
     };

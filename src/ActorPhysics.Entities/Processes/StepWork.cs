@@ -209,13 +209,6 @@ internal sealed class StepWork(HandlerContext context)
     /// <param name="end">The result or failure that the last step has given, if any.</param>
     public async ValueTask FinishAsync(bool isWaiting, ServiceAnswer? end)
     {
-        // A unit test has no version, and a new shard has version 1 for a moment.
-        if (context.Source.MachineVersion is > 1 and < EntityRequests.LongCallsVersion && (_store.HasChanged || context.Outcome.KeepsReceipt))
-        {
-            throw new EntityException(
-                EntityFailure.UnknownRequest, "CallAll, Run, RunAll and CancelOnLeave work once all replicas of the shard run this release.");
-        }
-
         if (!isWaiting)
         {
             AsChild.Answer(end);

@@ -34,24 +34,6 @@ internal static class CallBodies
         return call;
     }
 
-    /// <summary>Unpacks the calls for a shard before version 14. If they do not fit then, the shard refuses them until it has that version.</summary>
-    public static void FitTo(Outcome outcome, int machineVersion)
-    {
-        if (machineVersion >= EntityRequests.LongCallsVersion || !EntityRequests.HasPackedCall(outcome))
-        {
-            return;
-        }
-
-        IEnumerable<Send> sends = outcome.Sends.Concat(outcome.PutBack?.Awaited.Select(work => work.Send) ?? []);
-        (Message Call, ByteString Body)[] calls =
-            [.. from send in sends where send.Message is { IsPacked: true } select (send.Message, Of(send.Message))];
-        int flagBytes = new Message { IsPacked = true }.CalculateSize();
-        if (outcome.CalculateSize() + calls.Sum(each => each.Body.Length - StoredIn(each.Call).Length - flagBytes) <= EntityType.MaxOutcomeBytes)
-        {
-            Array.ForEach(calls, each => Store(each.Call, each.Body, isPacked: false));
-        }
-    }
-
     private static ByteString StoredIn(Message call) => call.Answer?.Body ?? call.Json;
 
     private static void Store(Message call, ByteString body, bool isPacked)

@@ -29,10 +29,6 @@ internal sealed class OutgoingCall
         }
     }
 
-    /// <summary>The result of a call that the outbox of a new shard cannot make.</summary>
-    public static DeliveryResult WaitsForVersion =>
-        DeliveryResult.NotStarted("The call waits until every replica of its shard has reported its version.");
-
     public bool WantsAnswer { get; }
 
     public EffectDelivery ToDelivery(EffectDelivery pending) => pending with

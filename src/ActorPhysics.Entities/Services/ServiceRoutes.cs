@@ -39,12 +39,6 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     /// <summary>Only such a function hears of a cancellation. The other kind is promised that its attempt is awaited.</summary>
     public void AddFunction<TRequest, TReply>(Func<TRequest, CallAttempt, Task<TReply>> function) => Add(typeof(TRequest), async (delivery, limit) =>
     {
-        // From the outbox, the function would get no entity, client, checkpoint, progress or cancellation.
-        if (delivery is { Request: not null, Call: null })
-        {
-            return OutgoingCall.WaitsForVersion;
-        }
-
         CancellationToken cancelled = (delivery.Call as RunningCall)?.ListenForCancellation() ?? CancellationToken.None;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit, cancelled);
         using var progress = ProgressReporter.Begin(delivery);

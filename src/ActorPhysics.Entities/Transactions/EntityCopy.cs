@@ -104,7 +104,7 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>Tells each erasure of a transaction which entities change with it, so that a restore can name them.</summary>
     public static void LinkErasures(EntityCopy[] seen)
     {
-        foreach (EntityCopy copy in seen.Where(static each => each.Row!.MachineVersion >= EntityRequests.KeptStateVersion))
+        foreach (EntityCopy copy in seen)
         {
             foreach (Outcome erasure in copy.Commit!.Outcomes.Where(static each => each.Erases))
             {
@@ -121,7 +121,7 @@ internal sealed class EntityCopy(ByteString key)
     /// </summary>
     public static void LinkTo(EntityCopy[] seen, ResultLink link, ClientRuntime runtime)
     {
-        foreach (EntityCopy copy in seen.Where(copy => copy.Row!.MachineVersion >= EntityRequests.TombstoneVersion))
+        foreach (EntityCopy copy in seen)
         {
             if (!EntityRequests.IsInternal(copy.Key.Span))
             {

@@ -44,7 +44,7 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
         try
         {
-            HandlerServices services = entities.Services with { Flow = flow, Source = new WorkSource(row.MachineVersion), WaitEnds = row.WaitEnds };
+            HandlerServices services = entities.Services with { Flow = flow, Source = new WorkSource(HasIds: true), WaitEnds = row.WaitEnds };
             ValueTask<(Outcome, StoredState)> HandleAsync() => type.RunAsync(type.IdOf(key), state, message, services);
             return await (
                 entities.Caller.Meter?.MeasureAsync(key, message, entities.Caller.Clock, HandleAsync) ?? HandleAsync()).ConfigureAwait(false);

@@ -227,7 +227,7 @@ internal sealed class EntityType
             : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, stamp, _hasSteps));
     }
 
-    public Commit NewCommit(ulong expectedVersion, int machineVersion)
+    public Commit NewCommit(ulong expectedVersion)
     {
         var commit = new Commit { ExpectedVersion = expectedVersion };
         foreach (StateIndex index in Indexes)
@@ -235,7 +235,7 @@ internal sealed class EntityType
             commit.Indexes.Add(index.StoredName);
         }
 
-        for (int i = 0; i < OrderedIndexes.Length && machineVersion >= EntityRequests.EventsVersion; i++)
+        for (int i = 0; i < OrderedIndexes.Length; i++)
         {
             commit.OrderedIndexes.Add(OrderedIndexes[i].StoredName);
         }

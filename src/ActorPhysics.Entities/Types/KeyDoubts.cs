@@ -12,7 +12,6 @@ namespace ActorPhysics.Entities.Types;
 internal static partial class KeyDoubts
 {
     /// <param name="outcome">Of a timer or a message.</param>
-    /// <exception cref="EntityException">The shard cannot hold calls yet, so the timer or message must wait.</exception>
     public static void Check(Outcome outcome, WorkSource source, ByteString entity, ILogger? logger)
     {
         if (source.RepeatsLegacy)
@@ -26,20 +25,11 @@ internal static partial class KeyDoubts
         }
 
         bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);
-        bool passesDoubtOn = source.IsInDoubt && outcome.Sends.Count + outcome.Timers.Count > 0;
-        if ((raisesDoubt || passesDoubtOn) && source.MachineVersion < EntityRequests.LongCallsVersion)
-        {
-            throw AwaitingUpgrade();
-        }
-
         if (raisesDoubt && logger is not null)
         {
             MayDiffer(logger, entity.ToStringUtf8());
         }
     }
-
-    public static EntityException AwaitingUpgrade() =>
-        new(EntityFailure.SetAside, "It repeats work whose idempotency keys are in doubt, and waits until all replicas are upgraded.");
 
     /// <param name="lengthMs">For how long the former cluster may have gone on, if that exceeds the head start of the cause.</param>
     public static void Mark(Send send, KeyDoubt doubt, ulong lengthMs = 0) =>

@@ -28,62 +28,25 @@ internal static class Outcomes
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
 
-    /// <summary>
-    /// Gives the outcome the best form that a shard's version takes: with a patch for its state, or without traces and what only a repair needs.
-    /// </summary>
+    /// <summary>Gives the outcome the form in which it is logged, with a patch for its state if that is shorter.</summary>
     /// <param name="before">The state that it follows.</param>
     public static void FitTo(this Outcome outcome, int machineVersion, ByteString before)
     {
-        for (int i = 0; i < outcome.Timers.Count && machineVersion < EntityRequests.SchedulerVersion; i++)
-        {
-            outcome.Timers[i].SetAt = 0;
-        }
-
         outcome.FitSendsTo(machineVersion);
-        if (machineVersion < EntityRequests.EventsVersion)
-        {
-            foreach (Message? message in outcome.Timers.Select(timer => timer.Message).Concat(outcome.Sends.Select(send => send.Message)))
-            {
-                message.DropMereTrace();
-            }
-        }
-
-        if (machineVersion >= EntityRequests.PatchVersion && outcome.State.Length >= MinPatchedBytes && !outcome.Erases
+        if (outcome.State.Length >= MinPatchedBytes && !outcome.Erases
             && StatePatch.TryCreate(before.Span, outcome.State.Span, outcome.State.Length / 2) is { } patch)
         {
             outcome.Patch = UnsafeByteOperations.UnsafeWrap(patch);
         }
     }
 
-    /// <summary>A shard without tombstones takes no marks of erased work, and one before version 13 takes no causes.</summary>
+    /// <summary>A shard with a replica of release 0.6.0 refuses the marks that were added since.</summary>
     public static void FitSendsTo(this Outcome outcome, int machineVersion)
     {
-        for (int i = 0; i < outcome.Sends.Count && machineVersion < EntityRequests.TombstoneVersion; i++)
-        {
-            outcome.Sends[i].AfterErasure = 0;
-        }
-
-        if (machineVersion < EntityRequests.LongCallsVersion && LimitKeys.AreIn(outcome))
-        {
-            LimitKeys.RemoveTenantsFrom(outcome);
-        }
-
-        if (machineVersion < EntityRequests.KeptStateVersion && RepeatedWork.IsIn(outcome))
-        {
-            RepeatedWork.RemoveFrom(outcome);
-        }
-
-        if (machineVersion < EntityRequests.KeptLettersVersion && LetterMarks.AreIn(outcome))
-        {
-            LetterMarks.RemoveFrom(outcome);
-        }
-
-        if (machineVersion < EntityRequests.SafeDefaultsVersion && OwedMarks.AreIn(outcome))
+        if (machineVersion < EntityVersions.Release07 && OwedMarks.AreIn(outcome))
         {
             OwedMarks.RemoveFrom(outcome);
         }
-
-        CallBodies.FitTo(outcome, machineVersion);
     }
 
     public static CallReply ReplyOf(Exception fault)

@@ -29,8 +29,7 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
 
     /// <summary>Marks the work whose ids derive from the firing, unless the timer's message has <see cref="MaySkipPeriodsAttribute"/>.</summary>
     /// <param name="handler">Null for an expiry.</param>
-    /// <exception cref="EntityException">The shard cannot keep skipped periods yet, so the timer must wait.</exception>
-    public void ApplyTo(Outcome outcome, string timer, Handler? handler, int machineVersion)
+    public void ApplyTo(Outcome outcome, string timer, Handler? handler)
     {
         if (LengthMs == 0 || MaySkip(timer, handler))
         {
@@ -39,7 +38,7 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
         }
 
         outcome.MadeUpThrough = MadeUpThrough;
-        outcome.AddsSkipped = AddsSkipped && machineVersion is 1 or >= EntityRequests.SkippedPeriodsVersion;
+        outcome.AddsSkipped = AddsSkipped;
         foreach (Send send in Sends.In(outcome).Where(IsOfFiring))
         {
             KeyDoubts.Mark(send, KeyDoubt.Order, LengthMs);
@@ -51,11 +50,6 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
         {
             KeyDoubts.Mark(other, KeyDoubt.Order, LengthMs);
             outcome.SkipsPeriods = true;
-        }
-
-        if (outcome.SkipsPeriods && machineVersion < EntityRequests.SkippedPeriodsVersion)
-        {
-            throw KeyDoubts.AwaitingUpgrade();
         }
     }
 

@@ -6,10 +6,10 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Types;
 
 /// <summary>What a handler was given, as the cause of the ids of its work. <c>default</c> is that of a unit test, whose work has no ids.</summary>
-/// <param name="MachineVersion">Of the entity's shard.</param>
+/// <param name="HasIds">False in a unit test.</param>
 /// <param name="Origin">Null in a transaction.</param>
 /// <param name="Firing">The id of the firing, if the origin is a timer.</param>
-internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = null, ByteString? Firing = null, ulong HeadStartOfFiring = 0)
+internal readonly record struct WorkSource(bool HasIds, Origin? Origin = null, ByteString? Firing = null, ulong HeadStartOfFiring = 0)
 {
     public ulong DueOfFiring { get; init; }
 
@@ -44,9 +44,6 @@ internal readonly record struct WorkSource(int MachineVersion, Origin? Origin = 
 
     /// <inheritdoc cref="HeadStart.IsLegacy"/>
     public bool RepeatsLegacy => HeadStart.IsLegacy(HeadStartMs) || Restores.MayPrecedeUpgrade(HeadStartMs, NowMs);
-
-    /// <summary>Whether work can name a cause of its own. A new shard takes its first calls at version 1, a moment before that is raised.</summary>
-    public bool TakesCauses => MachineVersion is 1 or >= EntityRequests.KeptStateVersion;
 
     /// <summary>The effect id of the timer's firing or the message; null for a client's request.</summary>
     public ByteString? Id => Origin switch

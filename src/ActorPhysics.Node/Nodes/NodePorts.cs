@@ -134,9 +134,6 @@ internal interface IEntityHost
 /// <summary>Runs entities beside the shards that this node leads. It lies above the node, because it needs a client. Used on the loop.</summary>
 internal interface IEntityRuntime
 {
-    /// <summary>Delivers the timers, messages and calls of shards that still keep them in their outbox.</summary>
-    OutboxDesk Outboxes { get; }
-
     /// <inheritdoc cref="NodeStatus.Application"/>
     string Build { get; }
 

@@ -107,14 +107,15 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     private void UpdateLeaderTasks()
     {
-        OutboxDesk? outboxes = node.Outboxes;
         if (Actor.Engine.State.Queues.BelongToMachine)
         {
-            outboxes = node.Entities?.Outboxes;
             node.Entities?.OnReplicaMoved(Actor);
         }
+        else
+        {
+            group.Outbox = node.Outboxes.Moved(Actor, group.Outbox);
+        }
 
-        group.Outbox = outboxes?.Moved(Actor, group.Outbox);
         if (Actor.Transactions is not null)
         {
             node.Replicas.WithTransactions.Add(group.Id);

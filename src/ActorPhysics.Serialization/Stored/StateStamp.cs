@@ -12,9 +12,6 @@ public static class StateStamp
     /// <summary>The index by which a shard finds the states with one stamp. No member has this name.</summary>
     public const string IndexName = "\u0001stamp";
 
-    /// <summary>The version of the <c>entities</c> machine that keeps this index.</summary>
-    public const int MachineVersion = 2;
-
     private const int MaxBytes = 512;
     private const byte Delimiter = (byte)'\r';
 

@@ -31,77 +31,6 @@ internal static class EntityRequests
     /// <summary>The end of the year 9999.</summary>
     public const ulong MaxTime = 253_402_300_800_000;
 
-    /// <summary>The version of the machine that keeps what it owes in its store.</summary>
-    public const int SchedulerVersion = 3;
-
-    /// <summary>The version of the machine that takes patches of states, and collections.</summary>
-    public const int PatchVersion = 4;
-
-    /// <summary>
-    /// The version of the machine that takes events, erasures, ordered indexes, questions to entities and the contexts of messages.
-    /// </summary>
-    public const int EventsVersion = 5;
-
-    /// <summary>The version of the machine whose mark of an erasure says which events it has replaced.</summary>
-    public const int ErasureMarkVersion = 6;
-
-    /// <summary>From this version on, erasures share a walk through the feed of changes, in bounded steps.</summary>
-    public const int FeedPassVersion = 7;
-
-    /// <summary>From this version on, a split or a merge copies the rows while their shard still serves them.</summary>
-    public const int CopyVersion = 8;
-
-    /// <summary>From this version on, a commit trims a bounded part of the feed of changes, also after a merge has doubled that.</summary>
-    public const int BoundedTrimVersion = 9;
-
-    /// <summary>From this version on, a deletion removes an entity's timers in bounded steps.</summary>
-    public const int TimerJobVersion = 10;
-
-    /// <summary>From this version on, an erasure leaves a tombstone and reaches owed work, and an entity can be put back whole.</summary>
-    public const int TombstoneVersion = 11;
-
-    /// <summary>From this version on, an answer keeps its step's tag, owed work keeps its last failure, and an entity can be paused.</summary>
-    public const int ProcessVersion = 12;
-
-    /// <summary>From this version on, an erasure can keep an anonymous state. docs/formats.md lists all that it adds.</summary>
-    public const int KeptStateVersion = 13;
-
-    /// <summary>From this version on, the attempts of a call can be logged. docs/formats.md lists all that it adds.</summary>
-    public const int LongCallsVersion = 14;
-
-    /// <summary>From this version on, a put-back keeps what its export knows about the ids of its work, and holds messages in doubt.</summary>
-    public const int PutBackMarksVersion = 15;
-
-    /// <summary>From this version on, work that a put-back repeats knows when it may first have run.</summary>
-    public const int FirstRunsVersion = 16;
-
-    /// <summary>From this version on, a shard records the requests of steps, and holds those that a put-back would double.</summary>
-    public const int StepRequestsVersion = 17;
-
-    /// <summary>From this version on, a shard returns the start of a child whose id an undone one has taken.</summary>
-    public const int TakenChildIdsVersion = 18;
-
-    /// <summary>From this version on, a shard notices a request in the place of another one, and a returned start keeps its lane.</summary>
-    public const int ShiftedPlacesVersion = 19;
-
-    /// <summary>From this version on, a put-back drops the answers to undone steps, and notes the other work that is under way.</summary>
-    public const int WorkUnderWayVersion = 20;
-
-    /// <summary>From this version on, the undone answers and messages of handlers are dead letters until they are repeated.</summary>
-    public const int UndoneMessagesVersion = 21;
-
-    /// <summary>From this version on, a timer keeps the periods that a restore or put-back has made it skip.</summary>
-    public const int SkippedPeriodsVersion = 22;
-
-    /// <summary>From this version on, a dead letter can keep its data through an erasure. docs/formats.md lists all that it adds.</summary>
-    public const int KeptLettersVersion = 23;
-
-    /// <summary>From this version on, the entities of an import can be put back in any order. docs/formats.md lists all that it adds.</summary>
-    public const int KeptRepeatsVersion = 24;
-
-    /// <summary>The first version after release 0.6.0. docs/formats.md lists all that it adds.</summary>
-    public const int SafeDefaultsVersion = 25;
-
     /// <summary>The name of the event that marks a put-back.</summary>
     public const string PutBackEvent = "$put-back";
 
@@ -192,69 +121,8 @@ internal static class EntityRequests
     public static bool IsValidAsSent(AwaitedWork work) => IsValidInPutBack(work) && work is { Send.HasEntity: true, Parts.Count: 0 };
 
     /// <summary>The first version of the machine that can apply a valid command.</summary>
-    public static int VersionOf(EntityRequest command)
-    {
-        if (OwedMarks.AreIn(command))
-        {
-            return SafeDefaultsVersion;
-        }
-
-        if (RepeatedWork.IsOfImport(command))
-        {
-            return KeptRepeatsVersion;
-        }
-
-        if (LetterMarks.AreIn(command) || RepeatedWork.RepeatsMessages(command))
-        {
-            return KeptLettersVersion;
-        }
-
-        if (RepeatedWork.HasSkippedPeriods(command))
-        {
-            return SkippedPeriodsVersion;
-        }
-
-        int version = command is { EraseResult: not null } or { PutBackPage: not null } or { Commit.HasExpectedErasure: true } ? TombstoneVersion
-            : command.GateMessage is not null ? LongCallsVersion
-            : command.Close is not null ? SchedulerVersion
-            : command.Commit is { OrderedIndexes.Count: > 0 } or { DroppedIndexes.Count: > 0 } ? EventsVersion
-            : 1;
-        for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
-        {
-            Outcome outcome = command.Commit.Outcomes[i];
-            if (outcome.SkipsPeriods)
-            {
-                return UndoneMessagesVersion;
-            }
-
-            if (outcome.PutBack is { AsOf: not 0 })
-            {
-                return StepRequestsVersion;
-            }
-
-            int needed = outcome is { Settles: not null } or { KeepsReceipt: true } or { ReleasesAnswers: not null } ? LongCallsVersion
-                : RepeatedWork.HasDoubt(outcome) ? LongCallsVersion
-                : NeedsKeptStateVersion(outcome) ? KeptStateVersion
-                : NeedsProcessVersion(outcome) ? ProcessVersion
-                : NeedsTombstoneVersion(outcome) ? TombstoneVersion
-                : NeedsEventsVersion(outcome) ? EventsVersion
-                : outcome.HasPatch || outcome.Collections.Count > 0 ? PatchVersion
-                : NeedsScheduler(outcome) ? SchedulerVersion
-                : outcome.IsRewrite ? StateStamp.MachineVersion
-                : 1;
-            version = Math.Max(version, HasPackedCall(outcome) || LimitKeys.AreIn(outcome) ? LongCallsVersion : needed);
-        }
-
-        return command.CloseReason.Length > 0 ? UndoneMessagesVersion
-            : RepeatedWork.HasFirstRun(command) ? FirstRunsVersion
-            : command.PutBackPage is { StagedTimers.Count: > 0 } ? KeptStateVersion
-            : version;
-    }
-
-    /// <summary>A leader of an earlier release would send another body for such a call, under the same key.</summary>
-    public static bool HasPackedCall(Outcome outcome) =>
-        (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.Message is { IsPacked: true }))
-        || outcome.PutBack?.Awaited.Any(static work => work.Send.Message.IsPacked) == true;
+    public static int VersionOf(EntityRequest command) =>
+        OwedMarks.AreIn(command) ? EntityVersions.Release07 : ReleasedCommands.VersionOf(command);
 
     /// <summary>Null if the bytes are no valid call.</summary>
     public static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>
@@ -289,21 +157,6 @@ internal static class EntityRequests
         }
     }
 
-    private static bool NeedsKeptStateVersion(Outcome outcome) =>
-        outcome is { Erases: true, Deleted: false } or { ChangedTogether.Count: > 0 } or { Reply.Caller: not null } || RepeatedWork.IsIn(outcome);
-
-    private static bool NeedsProcessVersion(Outcome outcome) =>
-        outcome.Steering != Steering.None || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.Message is { StepTag: not 0 }));
-
-    private static bool NeedsTombstoneVersion(Outcome outcome) => outcome is { CancelsCalls: true } or { PutBack: not null }
-        || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send.AfterErasure != 0));
-
-    private static bool NeedsEventsVersion(Outcome outcome) =>
-        outcome is { Erases: true } or { Events.Count: > 0 }
-        || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.Message?.Context is not null))
-        || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send =>
-            send is { Message.Context: not null } or { HasEntity: true, WantsAnswer: true } or { Questions.Count: > 0 }));
-
     private static bool IsValidDelivery(EntityCall call) => call.Followers is { Rows: var followers }
         ? followers.Count < MaxRunLength && IsRun(call, followers)
         : call.Settles is not { HasEarlyAnswer: true };
@@ -334,11 +187,6 @@ internal static class EntityRequests
         scan is { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } && IsKey(scan.Prefix.Span)
         && scan.OutdatedStamps.Count <= MaxPageRows && scan.OutdatedStamps.All(stamp => stamp.Length <= MaxNameBytes)
         && (scan.Range is null || scan is { Index: [OrderedMark, ..], Range: { From.Length: <= MaxPositionBytes, To.Length: <= MaxPositionBytes } });
-
-    private static bool NeedsScheduler(Outcome outcome) =>
-        outcome is { NextDue: not 0 } or { Origin.HeadStartMs: not 0 }
-        || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.SetAt != 0 || timer.Schedule is not null))
-        || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send is not { HasCancel: false, Name: "", Deadline: 0, IsUnordered: false }));
 
     public static bool IsKey(ReadOnlySpan<byte> key) =>
         key.Length <= MaxKeyBytes && key.IndexOf((byte)'/') > 0 && !key.Contains((byte)0) && Utf8.IsValid(key);

@@ -2,7 +2,7 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Wire.Machines;
 
-/// <summary>What an outcome says about owed work from <see cref="EntityRequests.SafeDefaultsVersion"/> on.</summary>
+/// <summary>What an outcome says about owed work from <see cref="EntityVersions.Release07"/> on.</summary>
 internal static class OwedMarks
 {
     private const int MaxMakeUps = 64;

@@ -17,7 +17,7 @@ public sealed class CollectionModelTests
     private static readonly AsyncLocal<Func<Club, Task>> Script = new();
 
     private readonly EntityType _type = new(new EntityTypes(), typeof(Club), "club");
-    private readonly TestShard _shard = new(EntityRequests.PatchVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release04);
     private readonly List<Outcome> _outcomes = [];
     private StoredState _state = new(ByteString.Empty);
 

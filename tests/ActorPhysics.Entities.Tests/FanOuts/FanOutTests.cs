@@ -300,17 +300,6 @@ public sealed class FanOutTests
         Assert.Equal((": late B", "$step-ended"), (_shop.Summary, Assert.Single(_shop.DeadLetters)));
     }
 
-    [Fact]
-    public async Task A_shard_with_a_replica_of_the_earlier_release_refuses_the_step()
-    {
-        var earlier = new Printery(new TestShard(EntityRequests.ProcessVersion));
-        await earlier.AskAsync(new AddPages("a"));
-
-        EntityException refusal = await Assert.ThrowsAsync<EntityException>(() => earlier.AskAsync(new Publish("calls")));
-
-        Assert.Contains("all replicas", refusal.Message, StringComparison.Ordinal);
-    }
-
     [Theory]
     [Trait(TestLevel.Name, TestLevel.Full)]
     [InlineData("listed calls")]

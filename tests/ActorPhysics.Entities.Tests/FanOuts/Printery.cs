@@ -227,7 +227,7 @@ internal sealed class Printery
         var services = new HandlerServices(Application: null, TimeProvider.System)
         {
             Flows = new FlowHost(Log),
-            Source = new(Shard.State.MachineVersion, origin, id)
+            Source = new(HasIds: true, origin, id)
             {
                 Restores = new() { PutBacks = PutBacksFeature.CountOf(Tables, call.Key.Span) },
             },

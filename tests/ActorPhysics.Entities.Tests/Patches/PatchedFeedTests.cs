@@ -12,7 +12,7 @@ namespace ActorPhysics.Entities.Tests.Patches;
 /// <summary>Watchers get whole states, although the log and the feed hold only what has changed.</summary>
 public sealed class PatchedFeedTests
 {
-    private readonly TestShard _shard = new(EntityRequests.PatchVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release04);
     private readonly Dictionary<string, ByteString> _states = [];
     private readonly List<(string Entity, ByteString State)> _changes = [];
 
@@ -87,14 +87,14 @@ public sealed class PatchedFeedTests
     {
         Change("a/1", StateOf(1, size: 2000));
         var outcome = new Outcome { State = StateOf(2, size: 2000, filler: 'y') };
-        outcome.FitTo(EntityRequests.PatchVersion, before: StateOf(1, size: 2000, filler: 'y'));
-        var context = new ApplyContext { MachineVersion = EntityRequests.PatchVersion };
+        outcome.FitTo(EntityVersions.Release04, before: StateOf(1, size: 2000, filler: 'y'));
+        var context = new ApplyContext { MachineVersion = EntityVersions.Release04 };
 
         MachineOutcome result = _shard.Machine.Apply(context, RequestOf("a/1", outcome).ToByteArray(), new System.Buffers.ArrayBufferWriter<byte>());
 
         Assert.Equal(MachineOutcome.Refused, result);
         Assert.Equal(_changes, ReadFeed(afterClock: 0));
-        Assert.Equal(EntityRequests.PatchVersion, _shard.Machine.VersionOfCommand(RequestOf("a/1", outcome).ToByteArray()));
+        Assert.Equal(EntityVersions.Release04, _shard.Machine.VersionOfCommand(RequestOf("a/1", outcome).ToByteArray()));
     }
 
     private static ByteString StateOf(int number, int size, char filler = 'x') =>
@@ -110,7 +110,7 @@ public sealed class PatchedFeedTests
     private void Change(string entity, ByteString state)
     {
         Outcome outcome = state.IsEmpty ? new Outcome { Deleted = true } : new Outcome { State = state };
-        outcome.FitTo(EntityRequests.PatchVersion, _states.GetValueOrDefault(entity, ByteString.Empty));
+        outcome.FitTo(EntityVersions.Release04, _states.GetValueOrDefault(entity, ByteString.Empty));
         Assert.Equal(Verdict.Done, _shard.Apply(RequestOf(entity, outcome)));
         _states[entity] = state;
         _changes.Add((entity, state));

@@ -200,7 +200,7 @@ public sealed class CallLimitTests
         _cluster.Running.Clear();
         _cluster.Shards[0] = Shard.Restore(incarnation: 8);
         _cluster.Deploy(limit: 2, isFirstLeader: false);
-        Shard.Sees = view => view with { CanLogAttempts = true, PresenceOf = (_, _) => Presence.Gone };
+        Shard.Sees = view => view with { PresenceOf = (_, _) => Presence.Gone };
 
         _cluster.Settle();
         _cluster.Wait(60_000);
@@ -305,20 +305,5 @@ public sealed class CallLimitTests
         _cluster.Commit("t/b", TestShard.Sending(call, call));
 
         Assert.Equal(2, _cluster.Running.Count);
-    }
-
-    [Fact]
-    public void A_shard_of_an_earlier_version_keeps_its_own_calls_within_the_limit()
-    {
-        var old = new TestShard(EntityRequests.ProcessVersion) { Policy = new OutboxPolicy { MaxRunningPerKey = 2 } };
-        Outcome withOwnKey = TestShard.Sending(CallOf("a"));
-        withOwnKey.FitSendsTo(EntityRequests.ProcessVersion);
-        Assert.Equal(EntityRequests.LongCallsVersion, EntityRequests.VersionOf(old.RequestOf("t/a", withOwnKey)));
-
-        Outcome outcome = TestShard.Sending(Enumerable.Repeat(new Send(CallOf("a")) { IsLimitedByTenant = true }, 3));
-        outcome.FitSendsTo(EntityRequests.ProcessVersion);
-        old.Commit("t/a", outcome);
-
-        Assert.Equal([Destination, Destination], old.Plan().Select(attempt => attempt.Item.Queue));
     }
 }

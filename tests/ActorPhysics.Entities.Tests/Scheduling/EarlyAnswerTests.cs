@@ -11,7 +11,7 @@ public sealed class EarlyAnswerTests
 {
     private const string Order = "order/1";
 
-    private readonly TestShard _shard = new(EntityRequests.LongCallsVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release06);
     private readonly Attempt _call;
 
     public EarlyAnswerTests()

@@ -17,7 +17,7 @@ public sealed class FirstRunTests
     private const ulong HourMs = 3_600_000;
     private const ulong WeekMs = 7 * 24 * HourMs;
 
-    private TestShard _shard = new(EntityRequests.StepRequestsVersion);
+    private TestShard _shard = new(EntityVersions.Release06);
 
     public enum Detour
     {
@@ -110,7 +110,7 @@ public sealed class FirstRunTests
     [InlineData(StepRunner.DelayTimer)]
     public async Task A_wait_that_is_put_back_may_have_ended_at_its_start(string timer)
     {
-        PutBack line = (await PutOfferAfterAWeekAsync(EntityRequests.StepRequestsVersion)).PutBack;
+        PutBack line = (await PutOfferAfterAWeekAsync()).PutBack;
         _shard.Commit(Loan, new Outcome { PutBack = new PutBack { Timers = { line.Timers.Single(each => each.Name == timer) } } });
         _shard.Wait(2 * WeekMs);
 
@@ -186,20 +186,12 @@ public sealed class FirstRunTests
             _shard.RequestOf(Loan, new Outcome { PutBack = new PutBack { Awaited = { awaited } } }),
         ];
 
-        Assert.All(commands, command => Assert.Equal(16, EntityRequests.VersionOf(command)));
-    }
-
-    [Fact]
-    public async Task A_process_can_be_put_back_beside_a_replica_of_the_last_release()
-    {
-        Outcome put = await PutOfferAfterAWeekAsync(EntityRequests.ProcessVersion);
-
-        Assert.Equal(EntityRequests.TombstoneVersion, EntityRequests.VersionOf(_shard.RequestOf(Loan, put)));
+        Assert.All(commands, command => Assert.Equal(EntityVersions.Release06, EntityRequests.VersionOf(command)));
     }
 
     private static Send Question(string to) => new(Message(to)) { WantsAnswer = true, Deadline = Start + (9 * WeekMs) };
 
-    private async Task<Outcome> PutOfferAfterAWeekAsync(int machineVersion)
+    private async Task<Outcome> PutOfferAfterAWeekAsync()
     {
         var types = new EntityTypes();
         types.Add(typeof(Offer), "loan");
@@ -209,7 +201,7 @@ public sealed class FirstRunTests
         (Outcome opened, _) = await type.RunAsync("a", none, type.HandlerOf(new Open()).Encode(new Open()), services, now: Now());
         var put = new EntityCall { Key = ByteString.CopyFromUtf8(Loan), Message = new Message { Json = opened.State }, Repair = new Repair() };
         _shard.Wait(WeekMs);
-        return new StateRepair(types, put, marks: default, machineVersion, Now()).ApplyTo(none, version: 0).Outcome;
+        return new StateRepair(types, put, marks: default, Now()).ApplyTo(none, version: 0).Outcome;
 
         DateTimeOffset Now() => DateTimeOffset.FromUnixTimeMilliseconds((long)_shard.Now);
     }
@@ -223,7 +215,7 @@ public sealed class FirstRunTests
     private void PutBackAfter(ulong pauseMs)
     {
         PutBack line = _shard.Export(Loan);
-        _shard = new TestShard(EntityRequests.StepRequestsVersion) { Now = _shard.Now + pauseMs };
+        _shard = new TestShard(EntityVersions.Release06) { Now = _shard.Now + pauseMs };
         _shard.Commit(Loan, new Outcome { PutBack = line });
         _shard.Wait(0);
     }

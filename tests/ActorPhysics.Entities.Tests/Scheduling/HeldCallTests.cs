@@ -12,7 +12,7 @@ public sealed class HeldCallTests
     private const ulong HourMs = 3_600_000;
     private static readonly ulong Doubt = HeadStart.InDoubt(KeyDoubt.Release, HourMs);
 
-    private readonly TestShard _shard = new(EntityRequests.LongCallsVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release06);
 
     [Fact]
     public void Only_a_forced_requeue_sends_held_calls_and_they_keep_their_order()

@@ -21,7 +21,7 @@ public sealed class KeptLetterTests
     [InlineData(false)]
     public void The_letter_keeps_its_data_and_counts_as_pending_until_it_is_delivered(bool erasesSenderFirst)
     {
-        TestShard shard = Refuse(EntityRequests.KeptLettersVersion, erasesSenderFirst).Restart();
+        TestShard shard = Refuse(EntityVersions.Release06, erasesSenderFirst).Restart();
         Assert.Equal(1, shard.Machine.Erasures.Pending);
         Assert.Equal(Payment.ToByteArray(), Assert.Single(shard.Machine.ReadDead()).Effect.Payload.ToArray());
 
@@ -37,7 +37,7 @@ public sealed class KeptLetterTests
     [Fact]
     public void A_leader_that_finds_only_the_closed_receipt_keeps_the_letter()
     {
-        var shard = new TestShard(EntityRequests.KeptLettersVersion);
+        var shard = new TestShard(EntityVersions.Release06);
         shard.Commit(Sender, TestShard.Sending(TestShard.Message("purse/ben")));
         shard.Commit("purse/ben", new Outcome { Deleted = true, Erases = true });
         Attempt attempt = Assert.Single(shard.Plan());
@@ -53,7 +53,7 @@ public sealed class KeptLetterTests
     [InlineData(false)]
     public void A_last_attempt_without_a_reply_keeps_the_letter_only_if_its_receiver_is_erased(bool isErased)
     {
-        var shard = new TestShard(EntityRequests.KeptLettersVersion);
+        var shard = new TestShard(EntityVersions.Release06);
         shard.Commit(Sender, TestShard.Sending(new Send(TestShard.Message("purse/ben")) { Message = { Json = Payment } }));
         shard.Commit("purse/ben", new Outcome { Deleted = true, Erases = isErased });
         Attempt attempt = Assert.Single(shard.Plan());
@@ -69,7 +69,7 @@ public sealed class KeptLetterTests
     [Fact]
     public void A_drop_has_the_nodes_scrub_again()
     {
-        TestShard shard = Refuse(EntityRequests.KeptLettersVersion, erasesSenderFirst: true);
+        TestShard shard = Refuse(EntityVersions.Release06, erasesSenderFirst: true);
         shard.Wait(1000);
 
         shard.ChangeDead(DeadLetterAction.Drop);
@@ -78,9 +78,9 @@ public sealed class KeptLetterTests
     }
 
     [Theory]
-    [InlineData(EntityRequests.SkippedPeriodsVersion, "purse/ben")]
-    [InlineData(EntityRequests.KeptLettersVersion, Sender)]
-    public void The_data_goes_in_a_log_of_version_22_and_from_a_message_to_oneself(int version, string receiver)
+    [InlineData(EntityVersions.Release05, "purse/ben")]
+    [InlineData(EntityVersions.Release06, Sender)]
+    public void The_data_goes_in_a_log_of_release_0_5_and_from_a_message_to_oneself(int version, string receiver)
     {
         TestShard shard = Refuse(version, erasesSenderFirst: true, receiver);
 
@@ -89,15 +89,11 @@ public sealed class KeptLetterTests
     }
 
     [Fact]
-    public void A_declared_message_needs_version_23_and_goes_out_without_its_mark_before_that()
+    public void A_declared_message_needs_the_version_of_release_0_6()
     {
         var outcome = TestShard.Sending(new Send(TestShard.Message("purse/ben")) { OutlastsErasure = true });
         var command = new EntityRequest { Commit = new Commit { Outcomes = { outcome } } };
-        Assert.Equal(EntityRequests.KeptLettersVersion, EntityRequests.VersionOf(command));
-
-        outcome.FitTo(EntityRequests.SkippedPeriodsVersion, ByteString.Empty);
-
-        Assert.Equal(1, EntityRequests.VersionOf(command));
+        Assert.Equal(EntityVersions.Release06, EntityRequests.VersionOf(command));
     }
 
     private static TestShard Refuse(int version, bool erasesSenderFirst, string receiver = "purse/ben")

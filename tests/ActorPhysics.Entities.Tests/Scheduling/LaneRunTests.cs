@@ -16,11 +16,10 @@ public sealed class LaneRunTests
     private const ulong TwoDaysMs = 2 * Receipts.KeyLifetimeMs;
 
     [Theory]
-    [InlineData(EntityRequests.ProcessVersion, 0, null, 0)]
-    [InlineData(EntityRequests.KeptStateVersion, 0, null, 0)]
-    [InlineData(EntityRequests.LongCallsVersion, 0, null, 63)]
-    [InlineData(EntityRequests.LongCallsVersion, 6000, null, 4)]
-    [InlineData(EntityRequests.LongCallsVersion, 0, 10.0, 0)]
+    [InlineData(EntityVersions.Release05, 0, null, 0)]
+    [InlineData(EntityVersions.Release06, 0, null, 63)]
+    [InlineData(EntityVersions.Release06, 6000, null, 4)]
+    [InlineData(EntityVersions.Release06, 0, 10.0, 0)]
     public void A_run_keeps_to_the_version_and_the_limits(int version, int bytes, double? rate, int followers)
     {
         TestShard shard = NewShard(version);
@@ -153,7 +152,7 @@ public sealed class LaneRunTests
         Assert.InRange(DeliverSingly(shard).FindIndex(each => TestShard.OwnerOf(each) == "a/2"), 0, 1);
     }
 
-    private static TestShard NewShard(int version = EntityRequests.LongCallsVersion) => new(version)
+    private static TestShard NewShard(int version = EntityVersions.Release06) => new(version)
     {
         Policy = new OutboxPolicy(),
         Sees = view => view with { MaxRunBytes = TestShard.MaxCommandBytes / 2, IsOwn = lane => lane.LeaderEpoch == 1 },

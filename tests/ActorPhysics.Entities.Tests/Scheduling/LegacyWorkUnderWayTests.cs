@@ -17,7 +17,7 @@ public sealed class LegacyWorkUnderWayTests
     private const string Payer = "payer/a";
     private const string Wallet = "wallet/b";
 
-    private readonly TestShard _shard = new(EntityRequests.ProcessVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release05);
     private ulong _lagOfBackupMs;
 
     public enum Carrier
@@ -87,7 +87,7 @@ public sealed class LegacyWorkUnderWayTests
     [InlineData(true, true)]
     public void An_export_finds_the_receipt_in_another_shard(bool isHandled, bool isSenderUpgraded)
     {
-        var other = new TestShard(EntityRequests.ProcessVersion, group: 2);
+        var other = new TestShard(EntityVersions.Release05, group: 2);
         Attempt credit = Fire(Carrier.Message);
         other.Commit(Wallet, new Outcome { Origin = isHandled ? credit.ToOrigin() : null });
         if (isSenderUpgraded)

@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Tests.Scheduling;
 /// <summary>The order of dead letters, and the records of missed periods, in the machine.</summary>
 public sealed class LetterOrderTests
 {
-    private readonly TestShard _shard = new(EntityRequests.SafeDefaultsVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release07);
 
     [Theory]
     [InlineData(DeadLetterAction.Requeue)]
@@ -88,10 +88,10 @@ public sealed class LetterOrderTests
     [Fact]
     public void A_letter_from_before_the_upgrade_needs_force_and_keeps_its_data_through_an_erasure()
     {
-        var shard = new TestShard(EntityRequests.KeptRepeatsVersion);
+        var shard = new TestShard(EntityVersions.Release06);
         shard.Commit("t/a", Sending(new Send(Message("t/b")) { Message = { Json = ByteString.CopyFromUtf8("900") } }));
         GiveUpAll(shard);
-        shard.Raise(EntityRequests.SafeDefaultsVersion);
+        shard.Raise(EntityVersions.Release07);
 
         shard.Commit("t/a", new Outcome { Deleted = true, Erases = true });
 

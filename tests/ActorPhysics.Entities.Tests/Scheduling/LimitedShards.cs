@@ -46,7 +46,7 @@ internal sealed class LimitedShards
             Shards[i] = Shards[i].Restart();
             Shards[i].Policy = new OutboxPolicy { MaxRunningPerKey = limit, WantsLoggedAttempts = true };
             Shards[i].IsFirstLeader = isFirstLeader;
-            Shards[i].Sees = view => view with { CanLogAttempts = true, PresenceOf = (_, _) => Presence.Here };
+            Shards[i].Sees = view => view with { PresenceOf = (_, _) => Presence.Here };
         }
     }
 

@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Tests.FanOuts;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -64,7 +65,8 @@ public abstract class LoanHarness
         EntityType type = Build.Find(call.Key.Span)!;
         EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
         EntityMarks marks = MarksOf(shard, call.Key, origin);
-        WorkSource source = marks.SourceOf(origin, shard.State.MachineVersion, shard.Now) with { Firing = id };
+        bool isOfRelease05 = shard.State.MachineVersion < EntityVersions.Release06;
+        WorkSource source = marks.SourceOf(origin, shard.Now) with { Firing = id, HasIds = !isOfRelease05 };
         WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
         var services = new HandlerServices(Application: null, TimeProvider.System)
         {
@@ -89,6 +91,11 @@ public abstract class LoanHarness
         outcome.Origin = origin;
         outcome.NextDue = call.Schedule is null ? 0 : Calendar.FindNext(call.Schedule, shard.Now);
         outcome.FitTo(shard.State.MachineVersion, row.State);
+        if (isOfRelease05)
+        {
+            Release05.Write(outcome);
+        }
+
         var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
         Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
 

@@ -24,7 +24,7 @@ public sealed class LoggedAttemptTests
     private static readonly OutboxPolicy Once = Plain with { MostAttempts = 1 };
 
     private readonly List<LoggedAttempt> _interrupted = [];
-    private TestShard _shard = new(EntityRequests.LongCallsVersion);
+    private TestShard _shard = new(EntityVersions.Release06);
     private Presence _presence;
     private ulong _tokenEpoch = 1;
     private ulong _lastId;
@@ -233,14 +233,10 @@ public sealed class LoggedAttemptTests
         Assert.True(Assert.Single(ChangeLeader(Plain)) is { IsLogged: true, IsLast: true });
     }
 
-    [Theory]
-    [InlineData(EntityRequests.ProcessVersion, 1)]
-    [InlineData(EntityRequests.KeptStateVersion, 1)]
-    [InlineData(EntityRequests.LongCallsVersion, 50)]
-    public void An_attempt_that_was_not_logged_is_not_repeated_by_a_leader_that_allows_one(int version, uint formerAttempts)
+    [Fact]
+    public void An_attempt_that_was_not_logged_is_not_repeated_by_a_leader_that_allows_one()
     {
-        _shard = new TestShard(version);
-        Assert.False(Begin(Plain with { MostAttempts = formerAttempts }).IsLogged);
+        Assert.False(Begin(Plain with { MostAttempts = 50 }).IsLogged);
 
         Assert.True(AnswerIn(ChangeLeader(Once)).HasFailure);
     }
@@ -337,7 +333,6 @@ public sealed class LoggedAttemptTests
         _shard.Policy = policy;
         _shard.Sees = view => view with
         {
-            CanLogAttempts = _shard.State.MachineVersion >= EntityRequests.LongCallsVersion,
             NewRecord = () => new LoggedAttempt { Id = ++_lastId, Node = 1, Group = 1, LeaderEpoch = _tokenEpoch, MaxSilenceMs = SilenceMs },
             PresenceOf = (_, _) => _presence,
             Interrupt = _interrupted.Add,

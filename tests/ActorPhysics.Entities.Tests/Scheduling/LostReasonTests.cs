@@ -12,7 +12,7 @@ public sealed class LostReasonTests
 {
     private const string Wallet = "wallet/a";
 
-    private readonly TestShard _shard = new(EntityMachine.Definition.Version) { Sees = view => view with { CanStoreCloseReasons = true } };
+    private readonly TestShard _shard = new(EntityMachine.Definition.Version);
 
     [Theory]
     [InlineData(Wallet, false, "wallet/a Note: Anna is unknown.")]

@@ -8,9 +8,9 @@ namespace ActorPhysics.Entities.Tests.Scheduling;
 public sealed class LostReplyTests
 {
     [Theory]
-    [InlineData(EntityRequests.LongCallsVersion, 300_000, 1)]
-    [InlineData(EntityRequests.LongCallsVersion, 100_000, 1)]
-    [InlineData(EntityRequests.KeptStateVersion, 300_000, 0)]
+    [InlineData(EntityVersions.Release06, 300_000, 1)]
+    [InlineData(EntityVersions.Release06, 100_000, 1)]
+    [InlineData(EntityVersions.Release05, 300_000, 0)]
     public void A_reply_beyond_its_own_limit_or_a_commands_is_listed_and_cannot_be_requeued(int version, int length, int listed)
     {
         var shard = new TestShard(version);

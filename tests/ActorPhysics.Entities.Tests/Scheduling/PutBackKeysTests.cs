@@ -15,15 +15,14 @@ public sealed class PutBackKeysTests
     private const string Loan = "loan/a";
     private const ulong HourMs = 3_600_000;
     private const ulong WeekMs = 7 * 24 * HourMs;
-    private const int Released = EntityRequests.ProcessVersion;
-    private const int Current = EntityRequests.StepRequestsVersion;
+    private const int Released = EntityVersions.Release05;
+    private const int Current = EntityVersions.Release06;
 
     private static readonly ulong Doubt = HeadStart.InDoubt(KeyDoubt.Order, 3 * HourMs);
 
     [Theory]
     [InlineData(Released, Current, true)]
     [InlineData(Current, Current, false)]
-    [InlineData(Released, EntityRequests.LongCallsVersion, false)]
     public void Imported_work_keeps_the_release_of_its_export_in_a_cluster_that_never_ran_that(int exporter, int importer, bool isLegacy)
     {
         var source = new TestShard(exporter);
@@ -55,7 +54,6 @@ public sealed class PutBackKeysTests
     [Theory]
     [InlineData(Current, 0, 2)]
     [InlineData(Current, WeekMs, 2)]
-    [InlineData(EntityRequests.LongCallsVersion, WeekMs, 0)]
     public void Timers_and_requests_in_doubt_are_still_in_doubt_after_an_import(int importer, ulong afterMs, int held)
     {
         var source = new TestShard(Current);
@@ -67,20 +65,6 @@ public sealed class PutBackKeysTests
         shard.Handle(shard.Plan().Single(each => each.Item.Queue == OwedQueues.Timers), Sending(Call("cards")));
 
         Assert.Equal((2, held), (shard.Queue("cards").Pending, shard.Queue("cards").Dead));
-    }
-
-    [Theory]
-    [InlineData(Released, Released, true)]
-    [InlineData(Current, Released, false)]
-    [InlineData(Current, Current, true)]
-    public void Only_an_upgraded_shard_takes_the_timers_of_an_upgraded_one(int exporter, int importer, bool isTaken)
-    {
-        var source = new TestShard(exporter);
-        source.Commit(Loan, Setting(Timer("bill", Start + 1)));
-
-        Exception? refusal = Record.Exception(() => ImportedWork.RequireSameKeys(source.Export(Loan), importer));
-
-        Assert.Equal(isTaken ? null : typeof(RefusedException), refusal?.GetType());
     }
 
     [Theory]
@@ -129,7 +113,6 @@ public sealed class PutBackKeysTests
     [InlineData(Current, Loan, "wallet/a", true)]
     [InlineData(Current, Loan, Loan, false)]
     [InlineData(Current, "loan/b", "wallet/a", false)]
-    [InlineData(EntityRequests.LongCallsVersion, Loan, "wallet/a", false)]
     public void A_message_in_doubt_is_held_if_its_sender_has_gone_back_without_its_receiver(int version, string from, string to, bool isHeld)
     {
         TestShard shard = Import(new PutBack(), version, afterMs: 0);
@@ -174,8 +157,7 @@ public sealed class PutBackKeysTests
     [InlineData(Current, HourMs, 0, false)]
     [InlineData(Current, WeekMs, 0, true)]
     [InlineData(Current, HourMs, WeekMs, true)]
-    [InlineData(EntityRequests.PutBackMarksVersion, HourMs, WeekMs, true)]
-    [InlineData(EntityRequests.LongCallsVersion, WeekMs, 0, false)]
+    [InlineData(Released, WeekMs, 0, false)]
     public void A_repeated_message_is_held_if_its_receiver_may_have_forgotten_it(int importer, ulong afterMs, ulong pauseMs, bool isHeld)
     {
         var source = new TestShard(Current);

@@ -16,7 +16,7 @@ public sealed class PutBackWorkTests
 
     private static readonly ByteString Key = ByteString.CopyFromUtf8(Order);
 
-    private TestShard _shard = new(EntityRequests.KeptStateVersion);
+    private TestShard _shard = new(EntityVersions.Release06);
 
     private List<TimerRow> Timers => TimerRows.ReadAll(_shard.Machine.Tables, Key.Span);
 

@@ -18,8 +18,8 @@ public sealed class RepeatedKeysTests : LoanHarness
 {
     private const string Hourly = "0 * * * *";
 
-    private readonly TestShard _shard = new(EntityRequests.KeptStateVersion);
-    private readonly TestShard _earlier = new(EntityRequests.ProcessVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release06);
+    private readonly TestShard _earlier = new(EntityVersions.Release05);
 
     [Theory]
     [InlineData(true, Hourly, 3)]
@@ -58,7 +58,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [InlineData(true)]
     public async Task A_step_that_a_client_has_brought_about_has_its_key_again_unless_a_client_does_so_anew(bool signsAgain)
     {
-        var source = new TestShard(EntityRequests.StepRequestsVersion);
+        var source = new TestShard(EntityVersions.Release06);
         Send(source, new Open(HasDelay: true), new Confirm());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);
@@ -75,18 +75,16 @@ public sealed class RepeatedKeysTests : LoanHarness
         Assert.Equal(signsAgain, Assert.Single(ChargesOf(source)).Value != Assert.Single(ChargesOf(restored)).Value);
     }
 
-    [Theory]
-    [InlineData(EntityRequests.ProcessVersion)]
-    [InlineData(EntityRequests.StepRequestsVersion)]
-    public async Task An_edit_that_meets_a_condition_is_new_work_also_beside_the_earlier_release(int version)
+    [Fact]
+    public async Task An_edit_that_meets_a_condition_is_new_work()
     {
-        var shard = new TestShard(version);
+        var shard = new TestShard(EntityVersions.Release06);
         Send(shard, new Open(HasDelay: true), new Confirm());
         await RunAsync(shard, 0);
         ByteString before = shard.Machine.Tables.RowOf("loan/a"u8).State;
         ByteString signed = ByteString.CopyFromUtf8(before.ToStringUtf8().Replace("Signed\":false", "Signed\":true", StringComparison.Ordinal));
         var put = new EntityCall { Key = ByteString.CopyFromUtf8("loan/a"), Message = new Message { Json = signed }, Repair = new Repair() };
-        var repair = new StateRepair(Build, put, marks: default, version, DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now));
+        var repair = new StateRepair(Build, put, marks: default, DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now));
         Outcome edit = repair.ApplyTo(new StoredState(before), version: 0).Outcome;
         EntityRequest request = shard.RequestOf("loan/a", edit);
         edit.State = signed;
@@ -101,7 +99,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task A_clients_call_is_new_work_in_every_later_wait_of_a_restored_loop()
     {
-        var source = new TestShard(EntityRequests.StepRequestsVersion);
+        var source = new TestShard(EntityVersions.Release06);
         Send(source, new Collect());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);
@@ -121,7 +119,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task A_step_has_one_key_whichever_message_of_a_request_comes_last()
     {
-        var twin = new TestShard(EntityRequests.KeptStateVersion);
+        var twin = new TestShard(EntityVersions.Release06);
         Send(_shard, new Open(HasDelay: false), new Sign(), new Confirm());
         Send(twin, new Open(HasDelay: false), new Confirm(), new Note(), new Sign());
 
@@ -171,12 +169,12 @@ public sealed class RepeatedKeysTests : LoanHarness
     [InlineData(true)]
     public async Task A_process_of_the_earlier_version_keeps_its_keys_in_its_later_waits_too(bool isSigned)
     {
-        var earlier = new TestShard(EntityRequests.ProcessVersion);
+        var earlier = new TestShard(EntityVersions.Release05);
         Send(earlier, new Open(HasDelay: true));
         await RunAsync(earlier, 0);
         Send(earlier, isSigned ? [new Open(HasDelay: true), new Sign(), new Confirm()] : [new Open(HasDelay: true)]);
         TestShard restored = earlier.Restore(incarnation: 8);
-        restored.Raise(EntityRequests.LongCallsVersion);
+        restored.Raise(EntityVersions.Release06);
 
         await RunAsync(earlier, 0, HourMs);
         await RunAsync(restored, 0, HourMs);
@@ -187,10 +185,10 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task A_process_that_the_earlier_version_began_after_the_backup_keeps_its_keys()
     {
-        var earlier = new TestShard(EntityRequests.ProcessVersion);
+        var earlier = new TestShard(EntityVersions.Release05);
         Send(earlier, new Open(HasDelay: true), new Sign(), new Confirm());
         TestShard restored = earlier.Restore(incarnation: 8);
-        restored.Raise(EntityRequests.LongCallsVersion);
+        restored.Raise(EntityVersions.Release06);
 
         await RunAsync(earlier, 0);
         await RunAsync(restored, 0);
@@ -224,7 +222,7 @@ public sealed class RepeatedKeysTests : LoanHarness
         Send(_earlier, new Open(HasDelay: true));
         await RunAsync(_earlier, 0);
         TestShard restored = RestoreAndUpgrade(_earlier, lostMs);
-        _earlier.Raise(EntityRequests.LongCallsVersion);
+        _earlier.Raise(EntityVersions.Release06);
 
         await RunAsync(_earlier, HourMs);
         await RunAsync(restored, HourMs, HourMs);
@@ -238,7 +236,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     {
         Send(_earlier, new Open(HasDelay: true));
         await RunAsync(_earlier, 0);
-        _earlier.Raise(EntityRequests.LongCallsVersion);
+        _earlier.Raise(EntityVersions.Release06);
         Send(_earlier, new Open(HasDelay: true));
         await RunAsync(_earlier, 0);
         TestShard restored = _earlier.Restore(incarnation: 8);
@@ -262,14 +260,14 @@ public sealed class RepeatedKeysTests : LoanHarness
     }
 
     [Theory]
-    [InlineData(EntityRequests.ProcessVersion, 1)]
-    [InlineData(EntityRequests.PutBackMarksVersion, 0)]
+    [InlineData(EntityVersions.Release05, 1)]
+    [InlineData(EntityVersions.Release06, 0)]
     public async Task An_imported_timer_repeats_its_key_whichever_release_has_fired_it(int exporter, int held)
     {
         var source = new TestShard(exporter);
         var timer = new TimerRow { Name = "bill", Due = TestShard.Start + 1, Message = Encode(new PayAll("a")) };
         source.Commit("loan/a", TestShard.Setting(timer));
-        var other = new TestShard(EntityRequests.PutBackMarksVersion, incarnation: 8);
+        var other = new TestShard(EntityVersions.Release06, incarnation: 8);
         other.Wait(HourMs);
         other.Commit("loan/a", new Outcome { PutBack = source.Export("loan/a") });
 
@@ -281,15 +279,15 @@ public sealed class RepeatedKeysTests : LoanHarness
     }
 
     [Theory]
-    [InlineData(EntityRequests.ProcessVersion, 1)]
-    [InlineData(EntityRequests.PutBackMarksVersion, 0)]
+    [InlineData(EntityVersions.Release05, 1)]
+    [InlineData(EntityVersions.Release06, 0)]
     public async Task A_waiting_state_that_is_put_without_its_delay_repeats_its_key_or_is_held(int exporter, int held)
     {
         var source = new TestShard(exporter);
         Send(source, new Postpone());
         await RunAsync(source, 0);
         ByteString state = source.Machine.Tables.RowOf("loan/a"u8).State;
-        var other = new TestShard(EntityRequests.PutBackMarksVersion, incarnation: 8);
+        var other = new TestShard(EntityVersions.Release06, incarnation: 8);
         other.Wait(2 * HourMs);
         Outcome put = ProcessRepair.Complete(Build.Require("loan"), "a", ByteString.Empty, state, given: null, now: default);
         EntityRequest request = other.RequestOf("loan/a", put);
@@ -308,7 +306,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [InlineData(false, 0)]
     public async Task A_delay_that_ends_after_a_restore_repeats_a_step_that_its_rival_may_have_run(bool isInBackup, int held)
     {
-        var source = new TestShard(EntityRequests.StepRequestsVersion);
+        var source = new TestShard(EntityVersions.Release06);
         Send(source, isInBackup ? new OfferRates() : new Note());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);
@@ -318,17 +316,6 @@ public sealed class RepeatedKeysTests : LoanHarness
         await RunAsync(restored, 0, HourMs);
 
         Assert.Equal((2, held), CallsOf(restored));
-    }
-
-    [Fact]
-    public async Task Work_in_doubt_waits_in_a_shard_that_cannot_hold_calls()
-    {
-        Send(_earlier, new PayAll("a"));
-        TestShard restored = _earlier.Restore(incarnation: 8);
-
-        EntityException wait = await Assert.ThrowsAsync<EntityException>(() => RunAsync(restored, 0));
-
-        Assert.Equal(EntityFailure.SetAside, wait.Failure);
     }
 
     [Theory]
@@ -370,11 +357,11 @@ public sealed class RepeatedKeysTests : LoanHarness
     [InlineData(3 * HourMs, false)]
     public void Only_work_that_was_due_before_the_restore_counts_as_that_of_the_earlier_version(ulong delayMs, bool isRepeated)
     {
-        var shard = new TestShard(EntityRequests.ProcessVersion);
+        var shard = new TestShard(EntityVersions.Release05);
         Send(shard, new Note());
         shard = shard.Restore(incarnation: 8);
         shard.Wait(2 * HourMs);
-        shard.Raise(EntityRequests.LongCallsVersion);
+        shard.Raise(EntityVersions.Release06);
         shard.Handle(Assert.Single(shard.Plan()), TestShard.Setting(TestShard.Timer("later", shard.Now + delayMs)));
         shard.Wait(delayMs);
 
@@ -387,7 +374,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task Calls_with_subjects_keep_their_keys_in_another_set_and_order()
     {
-        var twin = new TestShard(EntityRequests.KeptStateVersion);
+        var twin = new TestShard(EntityVersions.Release06);
         Send(_shard, new PayAll("abc"));
         Send(twin, new PayAll("dcb"));
 
@@ -416,7 +403,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     {
         TestShard restored = shard.Restore(incarnation: 8);
         restored.Wait(afterMs);
-        restored.Raise(EntityRequests.LongCallsVersion);
+        restored.Raise(EntityVersions.Release06);
         return restored;
     }
 

@@ -18,7 +18,7 @@ public sealed class RepeatedWaitTests
 
     private static readonly ByteString Key = ByteString.CopyFromUtf8(Invoice);
 
-    private TestShard _shard = new(EntityRequests.PutBackMarksVersion);
+    private TestShard _shard = new(EntityVersions.Release06);
 
     public RepeatedWaitTests()
     {

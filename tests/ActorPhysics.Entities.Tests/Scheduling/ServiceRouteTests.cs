@@ -12,10 +12,6 @@ public sealed class ServiceRouteTests
 
     public ServiceRouteTests() => _routes.AddFunction<Generate, string>((_, call) => Task.FromResult(call.EntityId));
 
-    [Fact]
-    public async Task A_function_that_knows_its_call_is_not_started_by_the_outbox_of_a_new_shard() =>
-        Assert.True((await DeliverAsync(typeof(Generate))).IsNotStarted);
-
     [Theory]
     [InlineData(typeof(Version), false)]
     [InlineData(null, true)]

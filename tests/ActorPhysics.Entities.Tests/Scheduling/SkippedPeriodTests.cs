@@ -381,39 +381,4 @@ public sealed class SkippedPeriodTests : LostHoursHarness
 
         Assert.Equal([true, true, true, false], HoldsOf(shard));
     }
-
-    [Fact]
-    public async Task A_firing_in_doubt_waits_for_the_upgrade()
-    {
-        TestShard shard = (await OpenAsync(new Terms(Kind.Periodic), EntityRequests.UndoneMessagesVersion)).Restore(incarnation: 8);
-
-        EntityException waits = await Assert.ThrowsAsync<EntityException>(() => RunAsync(shard, 3 * HourMs));
-
-        Assert.Equal(EntityFailure.SetAside, waits.Failure);
-        Assert.Empty(HoldsOf(shard));
-    }
-
-    [Fact]
-    public async Task A_log_of_version_21_holds_only_subjects_until_an_operator_decides()
-    {
-        TestShard shard = (await OpenAsync(new Terms(Kind.Periodic), EntityRequests.UndoneMessagesVersion)).Restore(incarnation: 8);
-        shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
-
-        Fire(3 * HourMs, skipsPeriods: true);
-        Fire(HourMs, skipsPeriods: false);
-        Assert.Equal([true, false, true, false], HoldsOf(shard));
-        shard.ChangeDead(DeadLetterAction.ForceRequeue);
-        Fire(HourMs, skipsPeriods: false);
-
-        Assert.Equal([false], HoldsOf(shard).Distinct());
-        Assert.Null(Assert.Single(shard.Export(Loan).Timers).Skipped);
-
-        void Fire(ulong pauseMs, bool skipsPeriods)
-        {
-            shard.Wait(pauseMs);
-            Send named = new(TestShard.Call("cards")) { Subject = "May" };
-            shard.Handle(Assert.Single(shard.Plan()), new Outcome { Sends = { named, TestShard.Call("cards") }, SkipsPeriods = skipsPeriods });
-            Assert.Empty(shard.Plan());
-        }
-    }
 }

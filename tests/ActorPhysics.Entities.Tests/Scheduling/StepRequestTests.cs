@@ -18,7 +18,7 @@ public sealed class StepRequestTests : LoanHarness
 
     private static readonly ByteString Key = ByteString.CopyFromUtf8("loan/a");
 
-    private TestShard _shard = new(EntityRequests.StepRequestsVersion);
+    private TestShard _shard = new(EntityVersions.Release06);
     private ulong _clients;
     private long _heldCharges;
 
@@ -189,7 +189,7 @@ public sealed class StepRequestTests : LoanHarness
     public async Task A_loan_that_moves_to_another_cluster_pays_all_its_rates_there()
     {
         EntityCall line = await OpenAsync(rates: 3);
-        _shard = new TestShard(EntityRequests.StepRequestsVersion, incarnation: 8) { Now = _shard.Now + (2 * HourMs) };
+        _shard = new TestShard(EntityVersions.Release06, incarnation: 8) { Now = _shard.Now + (2 * HourMs) };
 
         PutBack(line);
 
@@ -298,7 +298,7 @@ public sealed class StepRequestTests : LoanHarness
     [InlineData(true)]
     public async Task No_rate_of_a_wait_from_the_last_release_is_charged_under_a_second_key(bool paysAfterUpgrade)
     {
-        _shard = new TestShard(EntityRequests.ProcessVersion);
+        _shard = new TestShard(EntityVersions.Release05);
         await OpenAsync(rates: 9);
         await RunAsync(_shard, HourMs);
         EntityCall line = Export();
@@ -306,14 +306,14 @@ public sealed class StepRequestTests : LoanHarness
         {
             if (paysAfterUpgrade && rate == 0)
             {
-                _shard.Raise(EntityRequests.StepRequestsVersion);
+                _shard.Raise(EntityVersions.Release06);
             }
 
             await CallAsClientAsync(new PayEarly());
             await RunAsync(_shard, HourMs);
         }
 
-        _shard.Raise(EntityRequests.StepRequestsVersion);
+        _shard.Raise(EntityVersions.Release06);
 
         PutBack(line);
 
@@ -328,29 +328,16 @@ public sealed class StepRequestTests : LoanHarness
         await RunAsync(_shard, HourMs);
         Send(_shard, [.. Enumerable.Repeat(new PayEarly(Rates: 40), 20)]);
         await RunAsync(_shard, 0);
-        Assert.Equal(800 * 3 * 2, CountRows());
+
+        // Each of a step's three requests has two rows, and the two without a subject have a third for their content.
+        Assert.Equal(800 * ((3 * 2) + 2), CountRows());
 
         _shard.Commit("loan/a", new Outcome { Deleted = true, Erases = true });
         var step = new Message { Name = StepsFeature.EnteredEvent };
         _shard.Commit("loan/a", new Outcome { Events = { step }, Sends = { TestShard.Call("cards") } });
         await RunAsync(_shard, 1, 1, 1);
 
-        Assert.Equal(2, CountRows());
-    }
-
-    [Fact]
-    public async Task A_shard_of_an_earlier_version_records_nothing()
-    {
-        _shard = new TestShard(EntityRequests.FirstRunsVersion);
-        EntityCall line = await OpenAsync(rates: 3);
-        await PayEarlyAsync(2);
-
-        PutBack(line);
-
-        Assert.Equal(0, CountRows());
-        Assert.Empty(PutBacksFeature.Find(_shard.Machine.Tables, Key.Span)!.Undone);
-        Assert.Equal(0, EventRows.HeadOf(_shard.Machine.Tables, Key.Span).FirstRecordedStep);
-        Assert.Equal(17, EntityRequests.VersionOf(_shard.RequestOf("loan/a", new Outcome { PutBack = new PutBack { AsOf = 1 } })));
+        Assert.Equal(3, CountRows());
     }
 
     [Theory]
@@ -435,7 +422,7 @@ public sealed class StepRequestTests : LoanHarness
     {
         EntityRow row = _shard.Machine.Tables.RowOf(Key.Span);
         var now = DateTimeOffset.FromUnixTimeMilliseconds((long)_shard.Now);
-        var repair = new StateRepair(Build, line.Clone(), marks: default, _shard.State.MachineVersion, now);
+        var repair = new StateRepair(Build, line.Clone(), marks: default, now);
         (Outcome put, StoredState after) = repair.ApplyTo(new StoredState(row.State), row.Version);
         EntityRequest request = _shard.RequestOf("loan/a", put);
         put.State = after.Bytes;

@@ -9,23 +9,21 @@ public sealed class StepTargetTests
 {
     private const string Child = "payout/a";
 
-    [Theory]
-    [InlineData(EntityRequests.KeptRepeatsVersion, 600)]
-    [InlineData(EntityRequests.KeptLettersVersion, 0)]
-    public void The_pages_list_each_receiver_of_a_child_once(int version, int receivers)
+    [Fact]
+    public void The_pages_list_each_receiver_of_a_child_once()
     {
-        var shard = new TestShard(version);
+        var shard = new TestShard(EntityVersions.Release06);
 
         shard.Commit(Child, StartThatSends(600));
         shard.Commit(Child, StartThatSends(600));
 
-        Assert.Equal((receivers, receivers), (Read(shard).Count, Read(shard).Distinct().Count()));
+        Assert.Equal((600, 600), (Read(shard).Count, Read(shard).Distinct().Count()));
     }
 
     [Fact]
     public void An_entity_that_is_no_child_records_no_receiver()
     {
-        var shard = new TestShard(EntityRequests.KeptRepeatsVersion);
+        var shard = new TestShard(EntityVersions.Release06);
 
         shard.Commit(Child, new Outcome(StartThatSends(3)) { KeepsReceipt = false });
 
@@ -37,7 +35,7 @@ public sealed class StepTargetTests
     [InlineData(true, 0)]
     public void Only_an_erasure_removes_them(bool erases, int left)
     {
-        var shard = new TestShard(EntityRequests.KeptRepeatsVersion);
+        var shard = new TestShard(EntityVersions.Release06);
         shard.Commit(Child, StartThatSends(2));
 
         shard.Commit(Child, new Outcome(StartThatSends(3)) { Deleted = true, Erases = erases });

@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -35,7 +36,7 @@ public sealed class StoredWorkTests
 
         static string[] Renew(TestShard shard, params Send[] calls)
         {
-            shard.Raise(3);
+            shard.Raise(EntityVersions.Release04);
             shard.Paused = PausedQueues.All.With(OwedQueues.Timers, isPaused: false);
             for (int period = 0; period < 2; period++)
             {
@@ -142,7 +143,7 @@ public sealed class StoredWorkTests
     [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_shard_whose_outbox_is_jammed_takes_writes_again_after_the_upgrade()
     {
-        var shard = new TestShard(version: 2);
+        var shard = new TestShard(version: 1);
         shard.Commit("order/a", new Outcome { Sends = { Call("cards"), Call("mail") }, Timers = { Timer("remind", Start) } });
         shard.Wait(1);
         OutboundEffect[] owed = [.. shard.State.Outbox.Pending.Values.Select(each => each.Effect)];
@@ -152,7 +153,7 @@ public sealed class StoredWorkTests
         shard.Commit("list/a", Sending(Enumerable.Range(0, OutboxState.MostPending).Select(i => Message($"reader/{i % 1000}"))));
         Assert.True(shard.State.Outbox.IsFull);
 
-        shard.Raise(3);
+        shard.Raise(EntityVersions.Release04);
 
         Assert.Equal(Verdict.Done, shard.Commit("other/a", new Outcome()));
         Assert.Empty(shard.State.Outbox.Pending);
@@ -166,11 +167,13 @@ public sealed class StoredWorkTests
     [Fact]
     public void An_earlier_version_refuses_what_only_the_scheduler_can_do()
     {
-        var shard = new TestShard(version: 2);
+        var shard = new TestShard(version: 1);
 
-        Assert.Equal(1, shard.Machine.VersionOfCommand(shard.RequestOf("a/1", Sending(Call("cards"))).ToByteArray()));
-        Assert.Equal(3, shard.Machine.VersionOfCommand(shard.RequestOf("a/1", Sending(new Send { Cancel = "pay" })).ToByteArray()));
-        Assert.Equal(3, shard.Machine.VersionOfCommand(shard.RequestOf("a/1", Setting(new TimerRow { Schedule = new Schedule() })).ToByteArray()));
+        Assert.Equal(1, VersionOf(Sending(Call("cards"))));
+        Assert.Equal(EntityVersions.Release04, VersionOf(Sending(new Send { Cancel = "pay" })));
+        Assert.Equal(EntityVersions.Release04, VersionOf(Setting(new TimerRow { Schedule = new Schedule() })));
+
+        int VersionOf(Outcome outcome) => shard.Machine.VersionOfCommand(shard.RequestOf("a/1", outcome).ToByteArray());
     }
 
     [Fact]

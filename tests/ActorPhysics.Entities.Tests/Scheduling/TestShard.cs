@@ -27,7 +27,7 @@ internal sealed class TestShard : INodeCapacity
     private ulong _elapsedMs;
 
     public TestShard(
-        int version = EntityRequests.SchedulerVersion, ulong incarnation = 7, StateStore? store = null, KeysAtBirth? keys = null, ulong group = 1)
+        int version = EntityVersions.Release06, ulong incarnation = 7, StateStore? store = null, KeysAtBirth? keys = null, ulong group = 1)
     {
         StateMachineDefinition definition = store is null
             ? EntityMachine.Definition

@@ -17,7 +17,7 @@ public sealed class UndecidedOutcomeTests
 {
     private static readonly SpaceKey Key = SpaceKey.OfText("a/1");
 
-    private readonly TestShard _shard = new(EntityRequests.EventsVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release04);
 
     [Fact]
     public void A_call_commits_although_it_has_become_older_than_the_receipts()

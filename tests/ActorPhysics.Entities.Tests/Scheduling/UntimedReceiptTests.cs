@@ -13,7 +13,7 @@ public sealed class UntimedReceiptTests
     private const string Payer = "payer/a";
     private const string Wallet = "wallet/b";
 
-    private readonly TestShard _shard = new(EntityRequests.ProcessVersion);
+    private readonly TestShard _shard = new(EntityVersions.Release05);
     private readonly PutBack _payerLine;
 
     public UntimedReceiptTests()

@@ -53,7 +53,7 @@ internal static class ClockRepair
     public static void Restart(
         EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer, ulong delayFrom, ulong setAt)
     {
-        timer.SetAt = context.MachineVersion >= EntityRequests.SchedulerVersion ? setAt : 0;
+        timer.SetAt = context.MachineVersion >= EntityVersions.Release04 ? setAt : 0;
         if (timer.Schedule is null)
         {
             timer.Due = setAt + (timer.Due - Math.Min(timer.Due, delayFrom));
@@ -89,7 +89,7 @@ internal static class ClockRepair
             return;
         }
 
-        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        if (context.MachineVersion >= EntityVersions.Release04)
         {
             // The due times of a repeating timer may come again, and those firings are new ones.
             ByteString cause = EffectIds.CauseOf(entity, timer);

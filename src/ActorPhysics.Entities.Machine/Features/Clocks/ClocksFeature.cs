@@ -13,7 +13,7 @@ internal sealed class ClocksFeature : Feature
     {
         write.Tables.NoteEpoch(write.Context);
         write.Tables.AdvanceHorizon(write.Context.Time);
-        if (write.Context.MachineVersion >= EntityRequests.SchedulerVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release04)
         {
             write.Tables.SkipLongLag();
         }
@@ -44,7 +44,7 @@ internal sealed class ClocksFeature : Feature
             tables.Save();
         }
 
-        if (context.MachineVersion >= EntityRequests.SchedulerVersion && HeadStart.AwaitsTime(tables))
+        if (context.MachineVersion >= EntityVersions.Release04 && HeadStart.AwaitsTime(tables))
         {
             tables.ChangeCatalog().RestoredAt = context.Time.UnixMilliseconds;
         }

@@ -23,7 +23,7 @@ internal sealed class ErasuresFeature : Feature
     {
         write.Tables.ErasureListener?.Invoke(ByteString.CopyFrom(write.Entity));
         Tombstones.NoteRemoval(write.Tables, write.Context);
-        if (write.Context.MachineVersion >= EntityRequests.TombstoneVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release05)
         {
             Tombstones.Add(write, outcome);
         }

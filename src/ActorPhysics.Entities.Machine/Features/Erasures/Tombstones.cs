@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -29,19 +30,23 @@ internal static class Tombstones
             Clock = clock,
             Time = write.Context.Time.UnixMilliseconds,
             CancelsCalls = outcome.CancelsCalls,
-            Effects = write.Context.MachineVersion >= EntityRequests.KeptStateVersion ? EffectsOf(write, outcome) : null,
+            Effects = write.Context.MachineVersion >= EntityVersions.Release06 ? EffectsOf(write, outcome) : null,
         });
     }
 
     public static void Save(EntityTables tables, ReadOnlySpan<byte> entity, Tombstone erasure) => tables.Put(KeyOf(entity), erasure);
 
     /// <summary>Erased data leaves the tables, so the nodes must scrub the shard's files.</summary>
-    public static void NoteRemoval(EntityTables tables, in ApplyContext context)
+    public static void NoteRemoval(EntityTables tables, in ApplyContext context) =>
+        NoteRemoval(tables, context.Time, storesTime: context.MachineVersion >= EntityVersions.Release05);
+
+    /// <inheritdoc cref="NoteRemoval(EntityTables, in ApplyContext)"/>
+    public static void NoteRemoval(EntityTables tables, LogTime now, bool storesTime)
     {
         tables.Removals++;
-        if (context.MachineVersion >= EntityRequests.TombstoneVersion)
+        if (storesTime)
         {
-            tables.ChangeCatalog().RemovedAt = context.Time.UnixMilliseconds;
+            tables.ChangeCatalog().RemovedAt = now.UnixMilliseconds;
         }
     }
 

@@ -56,7 +56,7 @@ internal sealed class UntracedFeature : Feature
     public override void BeforeCommit(in EntityWrite write)
     {
         EntityTables tables = write.Tables;
-        if (tables.Catalog.TracedFrom == 0 && write.Context.MachineVersion >= EntityRequests.KeptStateVersion)
+        if (tables.Catalog.TracedFrom == 0 && write.Context.MachineVersion >= EntityVersions.Release06)
         {
             tables.ChangeCatalog().TracedFrom = Earlier(tables.Catalog.LastErasure, tables.Tick(write.Context.Time));
         }

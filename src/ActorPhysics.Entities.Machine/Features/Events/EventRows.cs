@@ -29,7 +29,7 @@ internal static class EventRows
         foreach (Message each in events)
         {
             Append(tables, context, entity, head, new EventRow { Event = each });
-            if (head.FirstRecordedStep == 0 && each.Name == StepsFeature.EnteredEvent && context.MachineVersion >= EntityRequests.StepRequestsVersion)
+            if (head.FirstRecordedStep == 0 && each.Name == StepsFeature.EnteredEvent && context.MachineVersion >= EntityVersions.Release06)
             {
                 head.FirstRecordedStep = head.Count;
             }
@@ -47,7 +47,7 @@ internal static class EventRows
         {
             var mark = new EventRow { Event = new Message() };
             long oldest = Math.Max(erased.First, head.Count - MaxErasedClocks + 1);
-            for (long number = head.Count; number >= oldest && context.MachineVersion >= EntityRequests.ErasureMarkVersion; number--)
+            for (long number = head.Count; number >= oldest && context.MachineVersion >= EntityVersions.Release05; number--)
             {
                 mark.ErasedClocks.Add(HashOfClock(Read(tables, entity, number).Clock));
             }
@@ -82,7 +82,7 @@ internal static class EventRows
             }
         }
 
-        if (newestFirst.Count > 0 && step.Context.MachineVersion >= EntityRequests.KeptStateVersion)
+        if (newestFirst.Count > 0 && step.Context.MachineVersion >= EntityVersions.Release06)
         {
             step.Tables.Put(KeyOf(step.Entity, last), new EventRow { Number = last + 1, ErasedClocks = { newestFirst } });
         }

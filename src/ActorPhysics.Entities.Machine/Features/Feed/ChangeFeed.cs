@@ -37,7 +37,7 @@ internal static class ChangeFeed
         ulong oldest = (Math.Max(tables.Horizon, KeptMs) - KeptMs) << StreamRequests.ClockCounterBits;
         if (tables.FeedBytes > KeptBytes || tables.Feed.Earliest < oldest)
         {
-            int rows = write.Context.MachineVersion >= EntityRequests.BoundedTrimVersion ? TrimStepRows + write.Commit.Outcomes.Count : int.MaxValue;
+            int rows = write.Context.MachineVersion >= EntityVersions.Release05 ? TrimStepRows + write.Commit.Outcomes.Count : int.MaxValue;
             ulong before = tables.FeedBytes > KeptBytes ? ulong.MaxValue : oldest;
             TrimTo(tables, Math.Min(tables.FeedBytes, KeptBytes) - TrimStepBytes, before, rows);
         }

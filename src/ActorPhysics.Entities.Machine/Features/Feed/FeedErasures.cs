@@ -30,7 +30,7 @@ internal static class FeedErasures
         Step(tables, onlyErased: entity);
     }
 
-    /// <summary>What an erasure did before <see cref="EntityRequests.FeedPassVersion"/>.</summary>
+    /// <summary>What an erasure did before <see cref="EntityVersions.Release05"/>.</summary>
     public static void EraseAtOnce(EntityTables tables, ReadOnlySpan<byte> entity)
     {
         List<(byte[] Key, int Bytes)> entries = [];

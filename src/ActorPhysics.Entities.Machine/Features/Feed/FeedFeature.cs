@@ -20,7 +20,7 @@ internal sealed class FeedFeature : Feature
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
-        if (write.Context.MachineVersion >= EntityRequests.FeedPassVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release05)
         {
             FeedErasures.Add(write.Tables, write.Context, write.Entity);
         }

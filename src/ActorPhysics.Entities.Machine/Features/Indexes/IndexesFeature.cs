@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Serialization;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -33,7 +34,7 @@ internal sealed class IndexesFeature : Feature
             IndexRows.Drop(write.Tables, write.Entity, commit.DroppedIndexes[i]);
         }
 
-        if (write.Context.MachineVersion >= StateStamp.MachineVersion && StampRows.AreWantedBy(commit))
+        if (write.Context.MachineVersion >= EntityVersions.Release04 && StampRows.AreWantedBy(commit))
         {
             IndexRows.Declare(write.Tables, write.Entity, StateStamp.IndexName);
         }

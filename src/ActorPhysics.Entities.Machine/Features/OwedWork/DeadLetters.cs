@@ -25,7 +25,7 @@ internal static class DeadLetters
     public static void AddInOrder(
         EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
     {
-        if (context.MachineVersion >= EntityRequests.SafeDefaultsVersion && item.Order == 0)
+        if (context.MachineVersion >= EntityVersions.Release07 && item.Order == 0)
         {
             item.Order = item.Number;
         }
@@ -51,7 +51,7 @@ internal static class DeadLetters
     /// <summary>The letter lacks the request and its step's tag, since it is only there to be seen and dropped.</summary>
     public static void NoteLostReply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem call, Settlement end)
     {
-        if (end.HasLostReply && context.MachineVersion >= EntityRequests.LongCallsVersion)
+        if (end.HasLostReply && context.MachineVersion >= EntityVersions.Release06)
         {
             var named = new EntityCall { Key = call.Call.Key, Message = new Message { Name = call.Call.Message.Name } };
             Add(tables, entity, new OwedItem(call) { Call = named, OutlastsErasure = false, Order = 0 }, end, context.Time);

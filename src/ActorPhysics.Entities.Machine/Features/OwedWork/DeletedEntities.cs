@@ -17,7 +17,7 @@ internal static class DeletedEntities
     /// <summary>Call before the outcome's sends are queued. An erasure has rules of its own for what it sends.</summary>
     public static void Mark(in EntityWrite write, Outcome outcome)
     {
-        if (write.Context.MachineVersion < EntityRequests.SafeDefaultsVersion || outcome.Erases)
+        if (write.Context.MachineVersion < EntityVersions.Release07 || outcome.Erases)
         {
             return;
         }

@@ -45,7 +45,7 @@ internal static class HeadStart
     /// <summary>Only a shard with a <see cref="KeysUpgrade"/> drops marks that have run out, since release 0.5.0 would not.</summary>
     public static void ExpectMarks(EntityTables tables, ulong headStart, int machineVersion)
     {
-        if (headStart >= LegacyMark && machineVersion >= EntityRequests.LongCallsVersion && tables.Catalog.KeysUpgrade is null)
+        if (headStart >= LegacyMark && machineVersion >= EntityVersions.Release06 && tables.Catalog.KeysUpgrade is null)
         {
             tables.ChangeCatalog().KeysUpgrade = new KeysUpgrade();
         }
@@ -92,7 +92,7 @@ internal static class HeadStart
     public static ulong OfFiring(EntityTables tables, TimerRow timer, in ApplyContext context)
     {
         ulong headStart = Of(tables, timer, context.Time);
-        return context.MachineVersion >= EntityRequests.PutBackMarksVersion && IsOfPutBack(headStart) && timer.FirstRun is null
+        return context.MachineVersion >= EntityVersions.Release06 && IsOfPutBack(headStart) && timer.FirstRun is null
             ? Combine(headStart, context.Time.MillisecondsSince(new LogTime(timer.Due)))
             : headStart;
     }
@@ -101,7 +101,7 @@ internal static class HeadStart
     public static ulong After(ulong headStart, TimerRow timer, LogTime now, int machineVersion)
     {
         ulong rest = headStart - Math.Min(headStart, new LogTime(timer.Due).MillisecondsSince(now));
-        return machineVersion >= EntityRequests.PutBackMarksVersion ? Trim(rest) : rest;
+        return machineVersion >= EntityVersions.Release06 ? Trim(rest) : rest;
     }
 
     /// <param name="inherited">From the work's cause, or from a put-back.</param>

@@ -19,12 +19,6 @@ internal static class HeldCalls
     private const string ReasonOfSkip = "Held: its timer has skipped periods that may have run under other keys before a restore or put-back. "
         + "Drop it or requeue it with --force. More follow until 'entities confirm'.";
 
-    private const string ReasonOfSubject = "Held: its timer has skipped periods that may have run under other keys before a restore or put-back. "
-        + "Correct the state, then drop it or requeue it with --force.";
-
-    private const string ReasonOfOrder = "Held: it repeats one of several requests without IHasSubject, or follows from a request or timer in "
-        + "doubt. It may have run under another key. Drop it, or requeue it with --force.";
-
     private const string ReasonOfOrderOrClock = "Held: it repeats one of several requests without IHasSubject, depends on Now, or follows from work "
         + "in doubt. Its key may be wrong. Drop it, or requeue it with --force.";
 
@@ -63,11 +57,11 @@ internal static class HeldCalls
             Number = call.Number,
             Position = call.Position,
             IsUnordered = call.IsUnordered,
-            HeadStartMs = context.MachineVersion >= EntityRequests.PutBackMarksVersion ? call.HeadStartMs & HeadStart.PutBackMark : 0,
+            HeadStartMs = context.MachineVersion >= EntityVersions.Release06 ? call.HeadStartMs & HeadStart.PutBackMark : 0,
         };
         string reason = IsOfOtherHistory(tables, context, entity, call)
             ? ReasonOfOtherHistory
-            : FindReasonOfSkip(tables, context, entity, call) ?? ReasonOf(call, context.MachineVersion);
+            : FindReasonOfSkip(tables, entity, call) ?? ReasonOf(call, context.MachineVersion);
         var hold = new Settlement { Reason = DeadLetters.Describe(call, reason), IsInDoubt = true };
         DeadLetters.Add(tables, entity, letter, hold, context.Time);
     }
@@ -100,14 +94,13 @@ internal static class HeldCalls
         byte[] laneKey = OwedKeys.Lane(entity, letter);
         byte[] itemKey = OwedKeys.Item(laneKey, letter.Position);
         tables.Lanes.FreedAt = context.Time;
-        HeldSubjects.End(tables, entity);
         if (action == DeadLetterAction.Drop && letter.Queue == OwedQueues.Messages)
         {
             DropMessage(tables, context, laneKey, itemKey);
         }
         else if (action == DeadLetterAction.Drop)
         {
-            Sends.End(tables, context with { MachineVersion = EntityRequests.LongCallsVersion }, itemKey, Ending.Cancelled);
+            Sends.End(tables, FixedRules.OfDroppedWork(context), itemKey, Ending.Cancelled);
         }
         else if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
         {
@@ -132,19 +125,16 @@ internal static class HeldCalls
     private static bool MustHold(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {
         int machineVersion = context.MachineVersion;
-
-        // A replica of version 14 takes the mark of a put-back for a doubt.
-        bool isInDoubt = HeadStart.DoubtOf(item.HeadStartMs) != KeyDoubt.None
-            || (machineVersion == EntityRequests.LongCallsVersion && HeadStart.IsOfPutBack(item.HeadStartMs));
+        bool isInDoubt = HeadStart.DoubtOf(item.HeadStartMs) != KeyDoubt.None;
         if (OwedQueues.IsOfEntities(item.Queue))
         {
-            bool isHarmless = machineVersion >= EntityRequests.StepRequestsVersion && item.Call.Message?.Name == StepItems.ProbeMessage;
+            bool isHarmless = item.Call.Message?.Name == StepItems.ProbeMessage;
             bool isTooOld = AgeOfRepeat(item, context.Time) >= Receipts.KeyLifetimeMs;
             return (isInDoubt || isTooOld) && !isHarmless && LeavesPutBack(tables, machineVersion, entity, item);
         }
 
         // A requeue knows no version, and may bring back a call whose deadline has passed while it was held.
-        return isInDoubt && (machineVersion >= EntityRequests.LongCallsVersion || !item.HeldAs.IsEmpty);
+        return isInDoubt && (machineVersion >= EntityVersions.Release06 || !item.HeldAs.IsEmpty);
     }
 
     /// <summary>Only the messages of a line are older than the commit that queues them.</summary>
@@ -152,19 +142,16 @@ internal static class HeldCalls
         item.Queue == OwedQueues.Messages && item.Since < context.Time.UnixMilliseconds
         && PutBacksFeature.Find(tables, entity) is { IsFromElsewhere: true };
 
-    private static string? FindReasonOfSkip(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
+    private static string? FindReasonOfSkip(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
     {
         KeyDoubt doubt = HeadStart.DoubtOf(item.HeadStartMs);
-        if (doubt.HasFlag(KeyDoubt.Order) && item.Repeats is null && SkippedPeriods.Cover(tables, entity, item.Id))
-        {
-            return ReasonOfSkip;
-        }
-
-        return doubt == KeyDoubt.Order && HeldSubjects.Cover(tables, entity, item.Id, context.Time) ? ReasonOfSubject : null;
+        return doubt.HasFlag(KeyDoubt.Order) && item.Repeats is null && SkippedPeriods.Cover(tables, entity, item.Id)
+            ? ReasonOfSkip
+            : null;
     }
 
     private static bool LeavesPutBack(EntityTables tables, int machineVersion, ReadOnlySpan<byte> entity, OwedItem message) =>
-        machineVersion >= EntityRequests.PutBackMarksVersion && !entity.SequenceEqual(message.Call.Key.Span)
+        machineVersion >= EntityVersions.Release06 && !entity.SequenceEqual(message.Call.Key.Span)
         && PutBacksFeature.WasPutBack(tables, entity);
 
     /// <summary>
@@ -203,7 +190,8 @@ internal static class HeldCalls
         }
 
         var dropped = new Settlement { Reason = "An operator has dropped the request, which may have been handled before the put-back." };
-        Sends.Conclude(tables, context with { MachineVersion = EntityRequests.PutBackMarksVersion }, EntityKeys.EntityOf(laneKey), message, dropped);
+        Sends.Conclude(
+            tables, FixedRules.OfDroppedWork(context), EntityKeys.EntityOf(laneKey), message, dropped, isDropped: true);
     }
 
     /// <param name="letter">Its head start has the marks that outlast the doubt.</param>
@@ -219,11 +207,10 @@ internal static class HeldCalls
     // The texts are replicated state, so they cannot change.
     private static string ReasonOf(OwedItem item, int machineVersion)
     {
-        bool mayBeInherited = machineVersion >= EntityRequests.ShiftedPlacesVersion
-            && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order;
-        if (mayBeInherited && machineVersion >= EntityRequests.SkippedPeriodsVersion)
+        if (machineVersion >= EntityVersions.Release06
+            && item.Repeats is null && HeadStart.DoubtOf(item.HeadStartMs) == KeyDoubt.Order)
         {
-            return machineVersion >= EntityRequests.KeptLettersVersion ? ReasonOfOrderOrClock : ReasonOfOrder;
+            return ReasonOfOrderOrClock;
         }
 
         string origin = HeadStart.DoubtOf(item.HeadStartMs) switch
@@ -234,8 +221,8 @@ internal static class HeldCalls
             _ => "work from before the upgrade from 0.5.0",
         };
         string risk = item.Queue == OwedQueues.Messages ? "been handled before the put-back" : "had another idempotency key";
-        string doubt = mayBeInherited ? $"or follows from a request in doubt. It may be new, or may have {risk}" : $"and may have {risk}";
-        return $"Held: it repeats {origin}, {doubt}. Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
+        return $"Held: it repeats {origin}, and may have {risk}. "
+            + "Requeue it with --force to send it and what follows from it, or drop it to cancel it.";
     }
 
     private static string Describe(UndoneRequest request) =>

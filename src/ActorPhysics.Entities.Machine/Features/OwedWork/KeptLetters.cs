@@ -27,14 +27,14 @@ internal static class KeptLetters
 
     /// <summary>Whether the receipt of a message that was just closed is such a refusal. The last attempt may have had no reply.</summary>
     public static bool IsClosedByErased(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> receiver, Origin message) =>
-        context.MachineVersion >= EntityRequests.KeptLettersVersion
+        context.MachineVersion >= EntityVersions.Release06
         && Receipts.Find(tables, receiver, message.Receipt.Span) is { } closed && IsRefusalOfErased(closed.Reply);
 
     /// <summary>Call before a message becomes a dead letter or gets its answer. Only another entity's refusal counts.</summary>
     public static void NoteEnd(in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
     {
         KeepByDefault(item, context.MachineVersion);
-        item.OutlastsErasure |= end.IsRefusedByErased && context.MachineVersion >= EntityRequests.KeptLettersVersion
+        item.OutlastsErasure |= end.IsRefusedByErased && context.MachineVersion >= EntityVersions.Release06
             && !entity.SequenceEqual(item.Call.Key.Span);
     }
 
@@ -43,7 +43,7 @@ internal static class KeptLetters
     /// the runtime's own messages, only a child's result has data.
     /// </summary>
     public static void KeepByDefault(OwedItem item, int machineVersion) =>
-        item.OutlastsErasure |= machineVersion >= EntityRequests.SafeDefaultsVersion
+        item.OutlastsErasure |= machineVersion >= EntityVersions.Release07
             && item is { MayBeLost: false, Call.Message.Name: not ['$', ..] or StepItems.EndedMessage }
             && (item.Queue == OwedQueues.Messages || OwedQueues.IsDestination(item.Queue));
 
@@ -52,8 +52,7 @@ internal static class KeptLetters
     {
         if (letter.OutlastsErasure && ErasedWork.MarkOf(tables, entity, letter) != 0)
         {
-            // A requeue knows no version.
-            Tombstones.NoteRemoval(tables, context with { MachineVersion = EntityRequests.KeptLettersVersion });
+            Tombstones.NoteRemoval(tables, context.Time, storesTime: true);
         }
     }
 

@@ -17,7 +17,7 @@ internal static class LaneRuns
     {
         ulong first = lane.Run?.First ?? lane.Head.Position;
         ulong end = Math.Min(lane.End, first + EntityRequests.MaxRunLength);
-        if (context.MachineVersion < EntityRequests.LongCallsVersion || lane.Head.Queue != OwedQueues.Messages || end == first + 1
+        if (context.MachineVersion < EntityVersions.Release06 || lane.Head.Queue != OwedQueues.Messages || end == first + 1
             || !BeginsAt(lane, context.Coordinate) || !lane.Head.HeldAs.IsEmpty)
         {
             return;

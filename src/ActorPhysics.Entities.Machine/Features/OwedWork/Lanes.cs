@@ -55,7 +55,7 @@ internal sealed class Lanes(EntityTables tables)
         PutBacksFeature.RenewReceipt(tables, entity, item);
         KeptRepeatsFeature.NoteQueued(tables, context, entity, item);
         tables.Queues.Count(item, 1);
-        if (context.MachineVersion >= EntityRequests.PutBackMarksVersion)
+        if (context.MachineVersion >= EntityVersions.Release06)
         {
             HeadStart.ExpectMarks(tables, item.HeadStartMs, context.MachineVersion);
         }
@@ -96,7 +96,7 @@ internal sealed class Lanes(EntityTables tables)
         tables.Queues.Count(lane.Head, -1);
         lane.Gate = 0;
 
-        int skipsLeft = context.MachineVersion >= EntityRequests.TimerJobVersion ? MaxSkippedFirings : 0;
+        int skipsLeft = context.MachineVersion >= EntityVersions.Release05 ? MaxSkippedFirings : 0;
 
         // Cancelled calls leave gaps.
         for (ulong position = lane.Head.Position + 1; position < lane.End; position++)

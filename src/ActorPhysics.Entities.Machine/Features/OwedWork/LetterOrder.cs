@@ -92,7 +92,7 @@ internal static class LetterOrder
     /// <summary>Call when an item has taken effect, or may have.</summary>
     public static void NotePassed(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item)
     {
-        if (context.MachineVersion < EntityRequests.SafeDefaultsVersion
+        if (context.MachineVersion < EntityVersions.Release07
             || tables.Queues.Find(item.Queue) is not { Dead: > 0 } || !IsOrdered(item))
         {
             return;

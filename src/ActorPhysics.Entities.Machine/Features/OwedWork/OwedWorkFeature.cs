@@ -29,7 +29,7 @@ internal sealed class OwedWorkFeature : Feature
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
-        if (write.Context.MachineVersion >= EntityRequests.TombstoneVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release05)
         {
             rest.NextOwed = ErasedWork.StartOf(write.Entity);
             DeadLetterErasures.OnErased(write.Tables, write.Context.MachineVersion);
@@ -62,7 +62,6 @@ internal sealed class OwedWorkFeature : Feature
         }
 
         SkippedPeriods.NoteWork(write, outcome, ids);
-        HeldSubjects.MarkSubjects(write, outcome, ids);
         for (int i = 0; i < outcome.Sends.Count; i++)
         {
             Sends.Add(write.Tables, write.Context, write.Key, write.Row, outcome.Sends[i], ids);

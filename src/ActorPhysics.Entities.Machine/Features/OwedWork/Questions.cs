@@ -54,7 +54,7 @@ internal static class Questions
     {
         ulong gather = tables.Tick(context.Time);
         var waiting = new GatherRow { Item = answers, Missing = (uint)questions.Count };
-        if (context.MachineVersion >= EntityRequests.FirstRunsVersion)
+        if (context.MachineVersion >= EntityVersions.Release06)
         {
             waiting.Doubts = 0;
         }
@@ -123,7 +123,7 @@ internal static class Questions
             DeadLetters.AddInOrder(tables, context, entity, item, end);
         }
         else if (end.Answer is { } reply && item is { AfterErasure: 0 } or { OutlastsErasure: true }
-            && context.MachineVersion >= EntityRequests.KeptStateVersion)
+            && context.MachineVersion >= EntityVersions.Release06)
         {
             reply.Entity = AskedBy(item);
             Message request = item.Call.Message;

@@ -30,7 +30,7 @@ internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacy
         return catalog.RestoredClock == 0 ? history : history with
         {
             RestoredAt = HeadStart.FormerEnd(tables, now),
-            IsOfLegacyBackup = machineVersion < EntityRequests.KeptStateVersion || catalog.KeysUpgrade?.RestoredClock == catalog.RestoredClock,
+            IsOfLegacyBackup = machineVersion < EntityVersions.Release06 || catalog.KeysUpgrade?.RestoredClock == catalog.RestoredClock,
         };
     }
 

@@ -109,7 +109,10 @@ internal static class Sends
     }
 
     /// <summary>Does what follows from the end of a message or call that has left its lane.</summary>
-    public static void Conclude(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
+    /// <param name="isDropped">An operator has dropped it, so it was not delivered and must not be sent again.</param>
+    public static void Conclude(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end,
+        bool isDropped = false)
     {
         item.AfterErasure = ErasedWork.MarkOf(tables, entity, item);
         if (item.AfterErasure != 0)
@@ -120,7 +123,11 @@ internal static class Sends
         KeptLetters.NoteEnd(context, entity, item, end);
         HeldAnswers.ContinueAfter(tables, context, item);
         CallEndsFeature.Note(tables, context, entity, item);
-        KeptRepeatsFeature.NoteEnd(tables, context, entity, item, end);
+        if (!isDropped)
+        {
+            KeptRepeatsFeature.NoteEnd(tables, context, entity, item, end);
+        }
+
         if (Questions.IsQuestion(item))
         {
             Questions.Conclude(tables, context, entity, item, end);

@@ -13,7 +13,7 @@ internal static class SettleCommand
     public static void Apply(EntityTables tables, in ApplyContext context, Settlements settlements)
     {
         tables.NoteEpoch(context);
-        if (settlements.AtMostOnce is { } queues && context.MachineVersion >= EntityRequests.LongCallsVersion)
+        if (settlements.AtMostOnce is { } queues && context.MachineVersion >= EntityVersions.Release06)
         {
             tables.ChangeCatalog().AtMostOnce = queues;
         }
@@ -56,13 +56,13 @@ internal static class SettleCommand
 
     private static void Apply(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement end)
     {
-        if (context.MachineVersion >= EntityRequests.LongCallsVersion && Places.Intercepts(lane, end))
+        if (context.MachineVersion >= EntityVersions.Release06 && Places.Intercepts(lane, end))
         {
             Places.Obey(tables, context, lane, end);
             return;
         }
 
-        if (context.MachineVersion >= EntityRequests.LongCallsVersion && !LoggedAttempts.Admit(tables, context, key, lane, end))
+        if (context.MachineVersion >= EntityVersions.Release06 && !LoggedAttempts.Admit(tables, context, key, lane, end))
         {
             return;
         }
@@ -78,7 +78,7 @@ internal static class SettleCommand
         lane.Run?.SentAt = Math.Max(lane.Run.SentAt, item.SentAt);
         if (end.Kind == SettlementKind.Retry)
         {
-            if (end.Reason.Length > 0 && context.MachineVersion >= EntityRequests.ProcessVersion
+            if (end.Reason.Length > 0 && context.MachineVersion >= EntityVersions.Release05
                 && ErasedWork.MarkOf(tables, EntityKeys.EntityOf(key), item) == 0)
             {
                 item.LastFailure = end.Reason;
@@ -93,7 +93,7 @@ internal static class SettleCommand
         if (end.Kind == SettlementKind.Blocked)
         {
             // The reason names the dead timer. If that has gone, the leader looks again.
-            bool waits = context.MachineVersion >= EntityRequests.KeptStateVersion
+            bool waits = context.MachineVersion >= EntityVersions.Release06
                 ? TimerRows.IsDead(tables, EntityKeys.EntityOf(key), end.Reason)
                 : TimerRows.HasDead(tables, EntityKeys.EntityOf(key));
             tables.Lanes.Retry(key, lane, waits ? EntityRequests.MaxTime : 0);

@@ -26,7 +26,7 @@ internal sealed class CallEndsFeature : Feature
     public static void NoteRun(in ApplyContext context, OwedItem call, Settlement end)
     {
         call.ClearProgressRun();
-        if (end.HasProgressRun && context.MachineVersion >= EntityRequests.LongCallsVersion)
+        if (end.HasProgressRun && context.MachineVersion >= EntityVersions.Release06)
         {
             call.ProgressRun = end.ProgressRun;
         }

@@ -20,7 +20,7 @@ internal sealed class AwaitedAnswers
         {
             ByteString answer = ExportedRequests.AnswerIdOf(work, write.Key);
             _awaited.Add(answer);
-            if (write.Context.MachineVersion >= EntityRequests.UndoneMessagesVersion
+            if (write.Context.MachineVersion >= EntityVersions.Release06
                 && work is { IsCancelled: false, Send.Message.Answer: not { IsCancelled: true } })
             {
                 _uncancelled.Add(answer);

@@ -19,7 +19,7 @@ internal readonly record struct ExportedHeadStarts(int MachineVersion, LogTime T
     /// <param name="overdueMs">For how long it has been due.</param>
     public static ulong PutBack(EntityTables tables, in ApplyContext context, ulong exported, ulong overdueMs)
     {
-        if (context.MachineVersion < EntityRequests.PutBackMarksVersion)
+        if (context.MachineVersion < EntityVersions.Release06)
         {
             return overdueMs;
         }
@@ -34,7 +34,7 @@ internal readonly record struct ExportedHeadStarts(int MachineVersion, LogTime T
 
     public ulong Of(EntityTables tables, OwedItem item) => ToExported(HeadStart.Of(tables, item, Time));
 
-    private ulong ToExported(ulong headStart) => MachineVersion >= EntityRequests.KeptStateVersion
+    private ulong ToExported(ulong headStart) => MachineVersion >= EntityVersions.Release06
         ? HeadStart.Trim(headStart) | HeadStart.PutBackMark
         : HeadStart.Trim(headStart) & ~HeadStart.PutBackMark;
 }

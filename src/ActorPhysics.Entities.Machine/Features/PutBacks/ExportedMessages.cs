@@ -56,7 +56,7 @@ internal static class ExportedMessages
     public static void PutBack(in EntityWrite write, IList<AwaitedWork> sent, bool mustHold)
     {
         // An import that runs again finds those of its first run.
-        IEnumerable<OwedItem> pending = mustHold && sent.Count > 0 && write.Context.MachineVersion >= EntityRequests.KeptRepeatsVersion
+        IEnumerable<OwedItem> pending = mustHold && sent.Count > 0 && write.Context.MachineVersion >= EntityVersions.Release06
             ? OwedListing.ReadPendingOf(write.Tables, write.Key).Take(UndoneMessages.MaxExamined)
             : [];
         HashSet<ByteString> held = [.. pending.Where(static item => !item.HeldAs.IsEmpty).Select(static item => item.Id)];

@@ -174,7 +174,7 @@ internal static class ExportedRequests
     /// <summary>The work of an entity that a restore has erased has waited for this put-back, and counts again.</summary>
     private static HashSet<ByteString> ReadComingAnswers(EntityTables tables, ByteString entity, int machineVersion)
     {
-        bool isRevived = machineVersion >= EntityRequests.LongCallsVersion && Tombstones.Find(tables, entity.Span) is { IsRepeated: true };
+        bool isRevived = machineVersion >= EntityVersions.Release06 && Tombstones.Find(tables, entity.Span) is { IsRepeated: true };
         IEnumerable<OwedItem> pending = OwedListing.ReadPendingOf(tables, entity).Take(MaxExamined);
         return [.. pending.Where(item => IsAwaited(tables, entity, item, isRevived)).Select(AnswerIdOf)];
     }

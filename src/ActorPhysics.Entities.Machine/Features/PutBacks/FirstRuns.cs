@@ -15,7 +15,7 @@ internal static class FirstRuns
     public static TimeRange? OfPutBack(in ApplyContext context, TimeRange? known, ulong headStart)
     {
         ulong now = context.Time.UnixMilliseconds;
-        return context.MachineVersion < EntityRequests.FirstRunsVersion || (known is null && headStart == 0)
+        return context.MachineVersion < EntityVersions.Release06 || (known is null && headStart == 0)
             ? null
             : Between(known?.From ?? now - Math.Min(now, HeadStart.LengthOf(headStart)), now);
     }

@@ -123,7 +123,7 @@ internal sealed class KeptRepeatsFeature : Feature
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
-        if (write.Context.MachineVersion >= EntityRequests.KeptRepeatsVersion && !write.Tables.RepeatExpiries.IsEmpty)
+        if (write.Context.MachineVersion >= EntityVersions.Release06 && !write.Tables.RepeatExpiries.IsEmpty)
         {
             rest.NextRepeat = ByteString.CopyFrom(PrefixOf(write.Entity));
         }
@@ -168,7 +168,7 @@ internal sealed class KeptRepeatsFeature : Feature
 
     private static bool IsRepeat(in ApplyContext context, ReadOnlySpan<byte> sender, OwedItem item) =>
         item is { FirstRun: not null, IsUndone: false, UnsentSince: 0, AfterErasure: 0 }
-        && context.MachineVersion >= EntityRequests.KeptRepeatsVersion && UnsentMessages.IsToOther(sender, item);
+        && context.MachineVersion >= EntityVersions.Release06 && UnsentMessages.IsToOther(sender, item);
 
     private static void Send(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> sender, OwedItem item)
     {

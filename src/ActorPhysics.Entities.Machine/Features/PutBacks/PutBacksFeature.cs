@@ -41,7 +41,6 @@ internal sealed class PutBacksFeature : Feature
             && entity.SequenceEqual(item.Call.Key.Span) && Find(tables, entity) is { } row)
         {
             item.ClosedReceipts = ClosedReceiptsOf(row);
-            SharedReceipts.Share(tables, entity, row, item);
         }
     }
 
@@ -57,10 +56,6 @@ internal sealed class PutBacksFeature : Feature
         if (row.KeepsUndoneMessages)
         {
             UndoneMessages.Supersede(tables, entity, item);
-        }
-        else if (row.SharesReceipts)
-        {
-            SharedReceipts.ForgetIfHandled(tables, entity, row, item);
         }
     }
 
@@ -121,13 +116,11 @@ internal sealed class PutBacksFeature : Feature
             Begin(write.Tables, write.Entity, row, back.Token);
         }
 
-        row.PeriodDoubt = null;
         RepeatWork(write, row, back, hasStagedTimers, hasLivedHere: write.Commit.ExpectedVersion != 0);
     }
 
     public override void OnOutcome(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
-        SharedReceipts.NoteIfIgnored(write, outcome);
         UndoneReceipts.NoteRepair(write, outcome);
         if (outcome.ImportedAsOf != 0)
         {
@@ -188,7 +181,7 @@ internal sealed class PutBacksFeature : Feature
     /// </summary>
     private static void ExpectAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, PutBackRow row, OwedItem request)
     {
-        if (request.Call is { AnswerToken: not 0, Message.StepTag: not 0 } && context.MachineVersion >= EntityRequests.KeptStateVersion)
+        if (request.Call is { AnswerToken: not 0, Message.StepTag: not 0 } && context.MachineVersion >= EntityVersions.Release06)
         {
             var answer = new OwedItem { Id = EffectIds.OfAnswer(request.Id), ClosedReceipts = ClosedReceiptsOf(row) };
             if (Receipts.Find(tables, entity, EffectIds.ReceiptOf(answer).Span) is not null)

@@ -52,7 +52,7 @@ internal static class SkippedPeriods
     {
         TimeRange? before = Before(tables, entity, timer);
         TimeRange? rest = before is null ? null : Between(Math.Max(before.From, outcome?.MadeUpThrough ?? 0), before.To);
-        bool adds = outcome?.AddsSkipped ?? context.MachineVersion >= EntityRequests.SkippedPeriodsVersion;
+        bool adds = outcome?.AddsSkipped ?? context.MachineVersion >= EntityVersions.Release06;
         return adds ? Join(rest, OfFiring(tables, timer, context.Time)) : rest;
     }
 
@@ -70,7 +70,7 @@ internal static class SkippedPeriods
 
     /// <summary>Whether any timer of the shard can have such periods, and <see cref="CancelledTimers"/> keeps them.</summary>
     public static bool OutlastCancellation(in EntityWrite write) =>
-        write.Context.MachineVersion >= EntityRequests.KeptLettersVersion && write.Tables.Catalog is not { RestoredClock: 0, HasPutBacks: false };
+        write.Context.MachineVersion >= EntityVersions.Release06 && write.Tables.Catalog is not { RestoredClock: 0, HasPutBacks: false };
 
     /// <summary>The name of the firing timer if the outcome sets it again, which hands its periods on; otherwise null.</summary>
     public static string? RenewedBy(Outcome outcome) =>
@@ -107,7 +107,7 @@ internal static class SkippedPeriods
     /// <summary>Call before the outcome's sends are queued, so that their dead letters can say why they are held.</summary>
     public static void NoteWork(in EntityWrite write, Outcome outcome, OutcomeIds ids)
     {
-        if (outcome.SkipsPeriods && ids.Cause is { } firing && write.Context.MachineVersion >= EntityRequests.SkippedPeriodsVersion)
+        if (outcome.SkipsPeriods && ids.Cause is { } firing && write.Context.MachineVersion >= EntityVersions.Release06)
         {
             NoteRoot(write.Tables, write.Entity, firing);
         }

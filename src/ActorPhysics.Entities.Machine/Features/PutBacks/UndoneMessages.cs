@@ -90,7 +90,7 @@ internal static class UndoneMessages
 
     private static void AddLetter(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem message)
     {
-        message.Order = context.MachineVersion >= EntityRequests.SafeDefaultsVersion ? LetterOrder.NoPlace : 0;
+        message.Order = context.MachineVersion >= EntityVersions.Release07 ? LetterOrder.NoPlace : 0;
         DeadLetters.Add(tables, entity, message, new Settlement { Reason = DeadLetters.Describe(message, Reason) }, context.Time);
     }
 

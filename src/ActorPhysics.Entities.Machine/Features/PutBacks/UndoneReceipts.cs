@@ -19,11 +19,10 @@ internal static class UndoneReceipts
     // Stands for a handling by release 0.5.0, whose receipts have no clock.
     private const ulong Untimed = 0;
 
-    /// <summary>Call before a receipt is stored. A refusal gets a clock from version 24 on.</summary>
+    /// <summary>Call before a receipt is stored.</summary>
     public static void NoteHandling(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin origin, Receipt receipt)
     {
-        int version = receipt.Reply.Kind == ReplyKind.Done ? EntityRequests.KeptLettersVersion : EntityRequests.KeptRepeatsVersion;
-        if (context.MachineVersion < version || !IsPlainMessage(origin))
+        if (context.MachineVersion < EntityVersions.Release06 || !IsPlainMessage(origin))
         {
             return;
         }

@@ -36,7 +36,7 @@ internal static class UnsentMessages
     public static void NoteRepair(in EntityWrite write, Outcome outcome)
     {
         bool isEqualLine = outcome is { IsRewrite: true, ImportedAsOf: not 0 };
-        if (!(outcome.HasStateClock || isEqualLine) || write.Context.MachineVersion < EntityRequests.KeptRepeatsVersion)
+        if (!(outcome.HasStateClock || isEqualLine) || write.Context.MachineVersion < EntityVersions.Release06)
         {
             return;
         }
@@ -64,5 +64,5 @@ internal static class UnsentMessages
 
     /// <summary>Whether a question ends without an answer. One among several gets a failure, so that the others' answers still come.</summary>
     public static bool NeedsNoAnswer(OwedItem question, Settlement end, int machineVersion) =>
-        end.IsUnsent && question.Gather == 0 && machineVersion >= EntityRequests.KeptRepeatsVersion;
+        end.IsUnsent && question.Gather == 0 && machineVersion >= EntityVersions.Release06;
 }

@@ -16,7 +16,7 @@ internal static class WorkUnderWay
     /// <summary>Call after the line's timers are set, and before its requests are queued.</summary>
     public static void Undo(in EntityWrite write, PutBack back, PutBackRow row, bool hasStagedTimers)
     {
-        if (write.Context.MachineVersion < EntityRequests.WorkUnderWayVersion)
+        if (write.Context.MachineVersion < EntityVersions.Release06)
         {
             return;
         }
@@ -25,19 +25,12 @@ internal static class WorkUnderWay
         OwedItem[] owed = [.. OwedListing.ReadPendingOf(tables, entity)];
         OwedItem[] pending = [.. owed.Where(item => ComesBack(tables, entity, item))];
         var awaited = new AwaitedAnswers(write, back, pending);
-        row.KeepsUndoneMessages = write.Context.MachineVersion >= EntityRequests.UndoneMessagesVersion;
-        row.SharesReceipts = !row.KeepsUndoneMessages;
-        if (row.SharesReceipts)
-        {
-            SharedReceipts.Note(write, row, pending);
-        }
-        else
-        {
-            // Staged timers are too many to be read here, so anything may follow from them.
-            MarkWorkOfHandlers(write, back, row, pending, awaited, hasStagedTimers ? null : RootsOfRepeatedWork(write, back, awaited));
-            RuleOutRequeuedFirings(write, back, owed);
-            (row.Clock, row.DeadRepeats) = (tables.Clock, 0);
-        }
+        row.KeepsUndoneMessages = true;
+
+        // Staged timers are too many to be read here, so anything may follow from them.
+        MarkWorkOfHandlers(write, back, row, pending, awaited, hasStagedTimers ? null : RootsOfRepeatedWork(write, back, awaited));
+        RuleOutRequeuedFirings(write, back, owed);
+        (row.Clock, row.DeadRepeats) = (tables.Clock, 0);
 
         foreach (OwedItem item in back.AsOf == 0 ? [] : pending.Where(IsOfStep))
         {
@@ -59,7 +52,7 @@ internal static class WorkUnderWay
     /// <summary>Whether the letter answers a step, and a put-back has undone the time in which it came and was given up.</summary>
     public static bool IsOfUndoneStep(EntityTables tables, ReadOnlySpan<byte> entity, DeadRow dead) =>
         StepsFeature.IsAnswer(dead.Item) && IsOfStep(dead.Item)
-        && PutBacksFeature.Find(tables, entity) is ({ KeepsUndoneMessages: true } or { SharesReceipts: true }) and var row
+        && PutBacksFeature.Find(tables, entity) is { KeepsUndoneMessages: true } row
         && StepRequestsFeature.RangesOf(row).Any(range =>
             range.From <= dead.Item.Number && dead.GivenUpAt <= range.To >> StreamRequests.ClockCounterBits);
 

@@ -17,7 +17,7 @@ internal static class AutomaticReceipts
     private const ulong WorkLifetimeMs = 30 * Receipts.KeyLifetimeMs;
 
     public static ulong LifetimeOf(ReadOnlySpan<byte> receipt, int machineVersion) =>
-        machineVersion >= EntityRequests.SafeDefaultsVersion && IsOfWork(receipt)
+        machineVersion >= EntityVersions.Release07 && IsOfWork(receipt)
             ? WorkLifetimeMs
             : Receipts.KeyLifetimeMs;
 

@@ -80,14 +80,14 @@ internal static class Receipts
         {
             ulong keyLifetime = AutomaticReceipts.LifetimeOf(origin.Receipt.Span, context.MachineVersion);
             long before = tables.Store.Count;
-            ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && HasData(reply) ? tables.Clock : 0;
+            ulong clock = context.MachineVersion >= EntityVersions.Release04 && HasData(reply) ? tables.Clock : 0;
             var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
-            receipt.IsFinal = kind == ReceiptKind.Kept && context.MachineVersion >= EntityRequests.KeptRepeatsVersion;
+            receipt.IsFinal = kind == ReceiptKind.Kept && context.MachineVersion >= EntityVersions.Release06;
             if (!isKept)
             {
                 UndoneReceipts.NoteHandling(tables, context, entity, origin, receipt);
             }
-            else if (kind == ReceiptKind.OfStart && context.MachineVersion >= EntityRequests.KeptRepeatsVersion)
+            else if (kind == ReceiptKind.OfStart && context.MachineVersion >= EntityVersions.Release06)
             {
                 UndoneReceipts.NoteHandling(tables, context, entity, origin, receipt);
 

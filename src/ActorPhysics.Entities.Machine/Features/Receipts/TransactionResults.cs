@@ -50,7 +50,7 @@ internal static class TransactionResults
         link.Shared.Span is [AutomaticReceipts.OfWork, ..] ? link.Shared.Span[..1] : [];
 
     public static bool IsLink(ReadOnlySpan<byte> receipt, in ApplyContext context) =>
-        receipt is [(byte)'t', ..] && context.MachineVersion >= EntityRequests.TombstoneVersion;
+        receipt is [(byte)'t', ..] && context.MachineVersion >= EntityVersions.Release05;
 
     /// <summary>Queues a message to the shard of the result.</summary>
     public static void OrderErasure(in ErasureStep step, ByteString link)
@@ -98,7 +98,7 @@ internal static class TransactionResults
     /// <summary>Call for each new receipt.</summary>
     public static void NoteStored(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, CallReply reply, ulong expiry)
     {
-        if (context.MachineVersion >= EntityRequests.TombstoneVersion && entity.StartsWith(Prefix) && HasData(reply)
+        if (context.MachineVersion >= EntityVersions.Release05 && entity.StartsWith(Prefix) && HasData(reply)
             && expiry > tables.Catalog.ResultsUntil)
         {
             // The margin spares most transactions a write of the catalog.

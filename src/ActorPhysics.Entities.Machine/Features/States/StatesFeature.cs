@@ -32,7 +32,7 @@ internal sealed class StatesFeature : Feature
     /// <summary>A state that follows in the same commit would otherwise be stored as edits of the erased one.</summary>
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
-        if (write.Context.MachineVersion >= EntityRequests.KeptStateVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release06)
         {
             write.Tables.Rows.DropBase(write.Entity, write.Row);
         }
@@ -46,7 +46,7 @@ internal sealed class StatesFeature : Feature
             write.Tables.ChangeType(write.Entity).Entities += before.IsEmpty ? 1 : -1;
         }
 
-        if ((write.Context.MachineVersion >= EntityRequests.PatchVersion || row.HasEdits) && before != row.State)
+        if ((write.Context.MachineVersion >= EntityVersions.Release04 || row.HasEdits) && before != row.State)
         {
             write.Tables.Rows.PlaceState(write.Entity, row);
         }

@@ -19,7 +19,7 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
     /// <summary>Null unless the outcome has requests of a step. Call while the entity still has its former state.</summary>
     public static StepRequestLog? Of(in EntityWrite write, Outcome outcome, bool isOfClient)
     {
-        if (write.Context.MachineVersion < EntityRequests.StepRequestsVersion || outcome.Sends.Count == 0 || outcome.Erases)
+        if (write.Context.MachineVersion < EntityVersions.Release06 || outcome.Sends.Count == 0 || outcome.Erases)
         {
             return null;
         }
@@ -67,7 +67,7 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
     /// </summary>
     public bool TryReturnStart(Send send, OwedItem item)
     {
-        if (_undone is null || write.Context.MachineVersion < EntityRequests.TakenChildIdsVersion
+        if (_undone is null || write.Context.MachineVersion < EntityVersions.Release06
             || item.Call.Message.Name != StepItems.StartMessage
             || Tables.Find(StepRequestKeys.ById(write.Entity, item.Id), StepRequest.Parser) is not { } earlier
             || !IsTaken(item.Id, earlier, ContentOf(send), _undone))
@@ -75,7 +75,7 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
             return false;
         }
 
-        if (write.Context.MachineVersion >= EntityRequests.ShiftedPlacesVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release06)
         {
             // With the note of an earlier answer, this one would get a lane of its own.
             StepsFeature.Forget(Tables, write.Entity, item);
@@ -107,7 +107,7 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
     /// <summary>0 if the request has a subject, which says what it is.</summary>
     private ulong ContentOf(Send send)
     {
-        if (send.Subject.Length > 0 || write.Context.MachineVersion < EntityRequests.ShiftedPlacesVersion)
+        if (send.Subject.Length > 0 || write.Context.MachineVersion < EntityVersions.Release06)
         {
             return 0;
         }

@@ -60,7 +60,7 @@ internal sealed class StepRequestsFeature : Feature
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
-        if (write.Context.MachineVersion >= EntityRequests.StepRequestsVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release06)
         {
             rest.NextStepRequest = ByteString.CopyFrom(StepRequestKeys.PrefixOf(write.Entity));
         }

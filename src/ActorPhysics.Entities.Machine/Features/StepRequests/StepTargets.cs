@@ -15,7 +15,7 @@ internal static class StepTargets
 
     public static void AddIfStart(in EntityWrite write, Send send, ByteString id, ulong clock)
     {
-        if (send.Message.Name == StepItems.StartMessage && write.Context.MachineVersion >= EntityRequests.KeptRepeatsVersion)
+        if (send.Message.Name == StepItems.StartMessage && write.Context.MachineVersion >= EntityVersions.Release06)
         {
             var start = new StepTarget { Receiver = EffectIds.OwnerOf(send.Entity.Span), Child = send.Entity, Start = id };
             write.Tables.Put(KeyOf(write.Entity, StepRequestKeys.NameOfStart(clock)), start);
@@ -26,7 +26,7 @@ internal static class StepTargets
     public static void AddReceivers(in EntityWrite write)
     {
         bool hasStarted = false;
-        for (int i = 0; i < write.Commit.Outcomes.Count && write.Context.MachineVersion >= EntityRequests.KeptRepeatsVersion; i++)
+        for (int i = 0; i < write.Commit.Outcomes.Count && write.Context.MachineVersion >= EntityVersions.Release06; i++)
         {
             Outcome outcome = write.Commit.Outcomes[i];
             hasStarted |= outcome.KeepsReceipt;

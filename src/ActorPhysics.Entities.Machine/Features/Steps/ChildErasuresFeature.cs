@@ -25,7 +25,7 @@ internal sealed class ChildErasuresFeature : Feature
     public static void KeepChildren(in EntityWrite write, Outcome outcome)
     {
         bool dropsCollections = outcome is { Deleted: true } or { Erases: true } or { PutBack.ReplacesCollections: true };
-        if (dropsCollections && write.Context.MachineVersion >= EntityRequests.SafeDefaultsVersion
+        if (dropsCollections && write.Context.MachineVersion >= EntityVersions.Release07
             && write.Row.Collections.FirstOrDefault(static each => each.Name == StepItems.Children) is { } map)
         {
             write.Row.Collections.Remove(map);
@@ -35,7 +35,7 @@ internal sealed class ChildErasuresFeature : Feature
 
     public override bool ContinueErasure(in ErasureStep step)
     {
-        if (step.Context.MachineVersion < EntityRequests.SafeDefaultsVersion || FindFirst(step) is not { } children)
+        if (step.Context.MachineVersion < EntityVersions.Release07 || FindFirst(step) is not { } children)
         {
             return false;
         }

@@ -58,7 +58,7 @@ internal static class HeldAnswers
             if (StepItems.TryDecode(item.Value, Send.Parser) is { Message: { Name: not "", Answer: not null }, Cause.Length: EffectIds.Bytes } held)
             {
                 var late = new Send { Entity = entity, Message = held.Message, Cause = held.Cause, AfterErasure = afterErasure };
-                late.NeedsEntity = afterErasure == 0 && context.MachineVersion >= EntityRequests.SafeDefaultsVersion;
+                late.NeedsEntity = afterErasure == 0 && context.MachineVersion >= EntityVersions.Release07;
                 answers.Add(Sends.ItemOf(context, entity, late, ids));
             }
         }

@@ -23,7 +23,7 @@ internal static class RepeatedWaits
     /// <summary>An answer that is fetched anew counts as earlier than a delay that has yet to end the wait.</summary>
     public static ulong TimeOfAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request, ulong time)
     {
-        bool isFetchedAnew = context.MachineVersion >= EntityRequests.LongCallsVersion && !StepsFeature.IsAnswer(request)
+        bool isFetchedAnew = context.MachineVersion >= EntityVersions.Release06 && !StepsFeature.IsAnswer(request)
             && time != request.Deadline && HeadStart.Of(tables, request, context.Time) > 0;
         return isFetchedAnew && TimerRows.Find(tables, entity, StepsFeature.DelayTimer) is { Due: > 0 } delay && !HadFired(tables, entity, delay)
             ? Math.Min(time, delay.Due - 1)

@@ -60,7 +60,7 @@ internal sealed class StepsFeature : Feature
     /// <returns>Whether it had a note already. Later answers may then wait for its answer, which must not queue behind them.</returns>
     public static bool NoteEnd(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request)
     {
-        if (request is not { IsUndone: false, Call.Message.StepTag: not 0 } || context.MachineVersion < EntityRequests.KeptStateVersion
+        if (request is not { IsUndone: false, Call.Message.StepTag: not 0 } || context.MachineVersion < EntityVersions.Release06
             || tables.Rows.ReadHead(entity).Version == 0)
         {
             return false;

@@ -52,7 +52,7 @@ internal static class ExportedTimers
             timer.HeadStartMs = ExportedHeadStarts.PutBack(tables, context, timer.HeadStartMs, overdueMs);
             timer.FirstRun = FirstRuns.OfPutBack(context, timer.FirstRun, timer.HeadStartMs);
             TimerRows.Replace(tables, entity, timer, context.Time);
-            if (context.MachineVersion >= EntityRequests.UndoneMessagesVersion && tables.Queues.Find(OwedQueues.Timers) is { Dead: > 0 })
+            if (context.MachineVersion >= EntityVersions.Release06 && tables.Queues.Find(OwedQueues.Timers) is { Dead: > 0 })
             {
                 // The firing that was given up comes again.
                 DeadLetters.Remove(tables, OwedKeys.Dead(EffectIds.OfFiring(entity, timer).Span, entity));

@@ -73,7 +73,7 @@ internal static class TimerFirings
         EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer, OwedItem firing, Settlement end)
     {
         bool repeats = timer.PeriodMs > 0 || end.NextDue != 0;
-        bool keepsOrder = context.MachineVersion >= EntityRequests.SafeDefaultsVersion;
+        bool keepsOrder = context.MachineVersion >= EntityVersions.Release07;
         MissedPeriods? missed = repeats && keepsOrder ? end.Missed : null;
         firing.Series = keepsOrder ? LetterOrder.SeriesOf(timer.Name, timer.Message) : 0;
         if (repeats && missed is null)
@@ -87,7 +87,7 @@ internal static class TimerFirings
         {
             // The next period has a new token, so this firing can take effect only as a message.
             firing.Call = new EntityCall { Key = firing.Call.Key, Message = firing.Call.Message };
-            if (context.MachineVersion >= EntityRequests.FirstRunsVersion)
+            if (context.MachineVersion >= EntityVersions.Release06)
             {
                 firing.HeadStartMs = HeadStart.Of(tables, timer, context.Time);
                 firing.FirstRun = timer.FirstRun;

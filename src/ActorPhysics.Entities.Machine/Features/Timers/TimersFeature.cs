@@ -21,7 +21,7 @@ internal sealed class TimersFeature : Feature
 
     public override void OnErase(in EntityWrite write, ErasureRow rest)
     {
-        if (write.Context.MachineVersion >= EntityRequests.TimerJobVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release05)
         {
             TimerCancellations.Begin(write.Tables, write.Entity, erases: true);
             return;
@@ -36,7 +36,7 @@ internal sealed class TimersFeature : Feature
     public override void OnDelete(in EntityWrite write)
     {
         ArrivingTimers.DropAll(write.Tables, write.Entity);
-        if (write.Context.MachineVersion >= EntityRequests.TimerJobVersion)
+        if (write.Context.MachineVersion >= EntityVersions.Release05)
         {
             TimerCancellations.Begin(write.Tables, write.Entity, erases: false);
         }
@@ -94,7 +94,7 @@ internal sealed class TimersFeature : Feature
             if (ids is not null && timer.Message is not null)
             {
                 ClockRepair.UseLogTime(timer, write.Context.Time);
-                if (write.Context.MachineVersion >= EntityRequests.SkippedPeriodsVersion)
+                if (write.Context.MachineVersion >= EntityVersions.Release06)
                 {
                     timer.Skipped = SkippedPeriods.OfSetting(write, outcome, timer, ids);
                     timer.IsOfClient = ids.IsOfClient;
@@ -149,7 +149,7 @@ internal sealed class TimersFeature : Feature
 
     public override void Step(EntityTables tables, in ApplyContext context)
     {
-        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        if (context.MachineVersion >= EntityVersions.Release04)
         {
             TimerCancellations.Step(tables);
             ArrivingTimers.Step(tables, context);

@@ -75,7 +75,7 @@ public sealed class LostHistoryCallTests : IDisposable
 
         Assert.Contains(
             (await cluster.StatusAsync(1)).Groups.Concat((await cluster.StatusAsync(2)).Groups),
-            group => group.MachineVersion == Wire.Machines.EntityRequests.SafeDefaultsVersion);
+            group => group.MachineVersion == Wire.Machines.EntityVersions.Release07);
     }
 
     private static void CopyFolder(string source, string target)

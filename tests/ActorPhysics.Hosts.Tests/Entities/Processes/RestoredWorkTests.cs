@@ -25,31 +25,6 @@ public sealed class RestoredWorkTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [BothHosts]
-    public async Task Jobs_with_the_keys_of_the_earlier_release_go_on_only_by_a_forced_requeue(Host host)
-    {
-        await using (HostCluster former = await StartAsync<StalledLevy>(host, isEarlier: true))
-        {
-            await OpenAsync(former, "abc");
-            await former.SucceedsAsync("outbox", "pause", "--timers");
-            await former.EntitiesOf(1).Get("levy", "running").AskAsync(new StartJob<Due>(new Due(), PerSecond: 2));
-            await former.EntitiesOf(1).Get("levy", "planned").AskAsync(new StartLater());
-            await former.SucceedsAsync("backup", Backup);
-        }
-
-        await using HostCluster cluster = await StartAsync<Levy>(host, restore: await UnpackAsync());
-        await cluster.SucceedsAsync("outbox", "resume", "--all");
-        await UntilListedAsync(cluster, "levy", "Its receivers after 'b'", "All its receivers");
-        Assert.Contains("dead letter", (await cluster.RunAsync("health")).Output);
-        Assert.Contains("2 stay dead", (await cluster.RunAsync("outbox", "requeue", "--all")).Output);
-        await UntilPaidAsync(cluster, 1, 1, 0);
-
-        await cluster.SucceedsAsync("outbox", "requeue", "--key-prefix", "levy/", "--force");
-
-        await UntilPaidAsync(cluster, 2, 2, 2);
-    }
-
-    [Theory]
     [InlineData(Host.Standalone, false, true)]
     [InlineData(Host.Standalone, false, false)]
     [InlineData(Host.Akka, true, true)]
@@ -118,52 +93,6 @@ public sealed class RestoredWorkTests : IDisposable
         Assert.Equal("Paid", (await claims.GetAsync("a"))!.Step);
     }
 
-    [Theory]
-    [BothHosts]
-    public async Task A_process_of_the_earlier_release_is_held_if_its_key_depends_on_which_wait_ends(Host host)
-    {
-        await using (HostCluster former = await StartAsync<Levy>(host, isEarlier: true))
-        {
-            await former.SucceedsAsync("outbox", "pause", "--timers");
-            await former.EntitiesOf(1).Get<Claim>("a").AskAsync(new StartLater());
-            await former.SucceedsAsync("backup", Backup);
-        }
-
-        await using HostCluster cluster = await StartAsync<Levy>(host, restore: await UnpackAsync());
-        await cluster.SucceedsAsync("outbox", "resume", "--all");
-        await UntilListedAsync(cluster, "claim", "may have had another idempotency key");
-        Assert.Contains("dead letter", (await cluster.RunAsync("health")).Output);
-        Assert.Contains("1 stay dead", (await cluster.RunAsync("outbox", "requeue", "--all")).Output);
-        Assert.Contains("cards", await cluster.SucceedsAsync("outbox", "--dead"));
-        Assert.Empty(_charges);
-
-        await cluster.SucceedsAsync("outbox", "requeue", "--reason", "Held:", "--force");
-        await cluster.EntitiesOf(1).States<BillState>().WaitForEndAsync("a").WaitAsync(CommandLine.Patience);
-
-        Assert.Single(_charges.Distinct());
-        Assert.Contains(cluster.Transcript, line => line.Contains("claim/a repeats work", StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public async Task Two_erasures_in_a_shard_of_the_earlier_version_keep_the_balance_or_list_a_failure()
-    {
-        await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone, isEarlier: true);
-        EntityClient entities = cluster.EntitiesOf(1);
-        EntityRef[] payers = [.. Enumerable.Range(0, 20).Select(number => entities.Get<Payer>($"{number}"))];
-        var leave = new Leave(ByMessage: true);
-        await Task.WhenAll(payers.Select(payer => payer.AskAsync(new AddPaid(5))));
-
-        await Task.WhenAll(payers.SelectMany(payer => (Task[])[payer.AskAsync(leave), payer.AskAsync(leave)]));
-        await UntilPaidAsync(cluster, [.. payers.Select(_ => 5)]);
-
-        await entities.TransactAsync(async transaction =>
-        {
-            await transaction.Get<Payer>("0").AskAsync(leave);
-            await transaction.Get<Payer>("0").AskAsync(leave);
-        });
-        await UntilListedAsync(cluster, "payer", "payer/0 AddPaid");
-    }
-
     private static Task OpenAsync(HostCluster cluster, string ids) =>
         Task.WhenAll(ids.Select(id => cluster.EntitiesOf(1).Get<Payer>($"{id}").AskAsync(new SetActive(true))));
 
@@ -198,15 +127,14 @@ public sealed class RestoredWorkTests : IDisposable
     private Task<CliResult> UnpackAsync(params string[] options) =>
         CommandLine.RunAsync(["restore", Backup, "--with-erased", "--data", PathOf("data"), .. options]);
 
-    /// <param name="isEarlier">Whether the shards stay at the version that they have beside release 0.5.0.</param>
-    private async Task<HostCluster> StartAsync<TLevy>(Host host, bool isEarlier = false, CliResult? restore = null)
+    private async Task<HostCluster> StartAsync<TLevy>(Host host, CliResult? restore = null)
         where TLevy : Levy
     {
         Assert.True(restore is null or { ExitCode: 0 }, $"{restore}");
         string settings = restore is null ? "" : await File.ReadAllTextAsync(PathOf("data/restore.conf"));
         HostCluster cluster = await new HostCluster(host, nodes: 1, Settings)
         {
-            Machines = (_, machines) => Register(machines),
+            Machines = (_, machines) => machines.AddEntity<Payer>("payer").AddEntity<TLevy>("levy").AddEntity<Claim>("claim"),
             Overrides = _ => settings,
             Effects = (_, effects) => effects.AddService<Debit, string>("cards", (debit, key, _) =>
             {
@@ -216,15 +144,6 @@ public sealed class RestoredWorkTests : IDisposable
         }.StartAsync();
         await cluster.UntilEntitiesAreCurrentAsync();
         return cluster;
-
-        void Register(StateMachineRegistry machines)
-        {
-            machines.AddEntity<Payer>("payer").AddEntity<TLevy>("levy").AddEntity<Claim>("claim");
-            if (isEarlier && machines.TryGet(EntityRequests.Name, out StateMachineDefinition? current))
-            {
-                machines.Add(StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.ProcessVersion, current.CreateOnStore!));
-            }
-        }
     }
 
     internal sealed record SetActive(bool IsActive);

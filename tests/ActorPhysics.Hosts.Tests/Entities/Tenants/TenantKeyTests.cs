@@ -100,7 +100,7 @@ public sealed class TenantKeyTests(Books books)
         var stored = await _entities.Caller.ReadReceiptAsync(
             ByteString.CopyFromUtf8(ledger.ToString()), ByteString.CopyFromUtf8($"k{_key}"), _entities.Timeout, CancellationToken.None);
         var commit = new EntityRequest { Commit = new Commit { Outcomes = { new Outcome { Reply = stored!.Reply } } } };
-        return stored.Reply is { Reason: "", Caller.Tenant: not "" } && EntityRequests.VersionOf(commit) == EntityRequests.KeptStateVersion;
+        return stored.Reply is { Reason: "", Caller.Tenant: not "" } && EntityRequests.VersionOf(commit) == EntityVersions.Release06;
     });
 
     [Fact]
