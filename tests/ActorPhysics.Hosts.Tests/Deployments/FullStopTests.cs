@@ -13,7 +13,8 @@ public sealed class FullStopTests
     public async Task Shards_of_an_older_release_rise_without_a_call_although_a_member_stays_down(Host host)
     {
         int version = EntityVersions.Release05;
-        await using HostCluster cluster = await new HostCluster(host) { Machines = (_, machines) => Register(machines) }.StartAsync();
+        await using HostCluster cluster =
+            await new HostCluster(host) { Machines = (_, machines) => Register(machines) }.StartAsync();
         await UntilShardsHaveAsync(version);
         for (int node = 1; node <= 3; node++)
         {

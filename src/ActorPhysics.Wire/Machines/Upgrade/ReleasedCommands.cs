@@ -21,8 +21,8 @@ internal static class ReleasedCommands
 
     private static int VersionWithoutOutcomes(EntityRequest command) => command switch
     {
-        { Resend: not null } or { GateMessage: not null } or { CloseReason.Length: > 0 } or { Close.FirstRun: not null } =>
-            EntityVersions.Release06,
+        { Resend: not null } or { GateMessage: not null } => EntityVersions.Release06,
+        { CloseReason.Length: > 0 } or { Close.FirstRun: not null } => EntityVersions.Release06,
         { PutBackPage: { } page } when page.StagedTimers.Count > 0 || page.Timers.Any(HasHistory) =>
             EntityVersions.Release06,
         { EraseResult: not null } or { PutBackPage: not null } or { Commit.HasExpectedErasure: true } =>
@@ -41,8 +41,9 @@ internal static class ReleasedCommands
     private static bool IsOfRelease06(Outcome outcome) =>
         outcome is { Erases: true, Deleted: false } or { ChangedTogether.Count: > 0 } or { Reply.Caller: not null }
             or { Settles: not null } or { KeepsReceipt: true } or { ReleasesAnswers: not null }
-            or { Origin.FirstRun: not null } or { SkipsPeriods: true } or { MadeUpThrough: not 0 } or { AddsSkipped: true }
-            or { Steering: Steering.Confirm } or { HasStateClock: true } or { ImportedAsOf: not 0 } or { Resends: not null }
+            or { Origin.FirstRun: not null } or { SkipsPeriods: true } or { MadeUpThrough: not 0 }
+            or { AddsSkipped: true } or { Steering: Steering.Confirm } or { HasStateClock: true }
+            or { ImportedAsOf: not 0 } or { Resends: not null }
         || (outcome.PutBack is { } back && IsOfRelease06(back))
         || (outcome.Timers.Count > 0 && outcome.Timers.Any(IsOfRelease06))
         || (outcome.Sends.Count > 0 && outcome.Sends.Any(IsOfRelease06));
