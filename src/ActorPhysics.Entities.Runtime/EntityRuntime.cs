@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Calls;

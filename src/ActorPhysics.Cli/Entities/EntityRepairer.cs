@@ -4,7 +4,6 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;

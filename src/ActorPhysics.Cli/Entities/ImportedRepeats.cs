@@ -1,9 +1,6 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Client;
-using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

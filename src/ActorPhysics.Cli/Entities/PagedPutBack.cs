@@ -1,10 +1,8 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

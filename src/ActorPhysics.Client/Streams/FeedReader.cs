@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Protos.Streams;
-using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
 using Google.Protobuf;
 

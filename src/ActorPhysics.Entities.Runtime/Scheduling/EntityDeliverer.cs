@@ -2,7 +2,6 @@ using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;

@@ -10,7 +10,6 @@ using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,6 +1,5 @@
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Calls;

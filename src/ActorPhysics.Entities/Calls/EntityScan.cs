@@ -6,7 +6,6 @@ using ActorPhysics.Entities.Queries;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Calls;

@@ -1,5 +1,4 @@
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,7 +1,6 @@
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,4 +1,3 @@
-using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;

@@ -3,7 +3,6 @@ using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
-using ActorPhysics.Entities.Services;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -5,7 +5,6 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Watches;

@@ -1,5 +1,4 @@
 using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Core.Coordinates;

@@ -1,7 +1,5 @@
 using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;

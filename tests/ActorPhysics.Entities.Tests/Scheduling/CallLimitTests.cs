@@ -1,11 +1,9 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.LimitedShards;

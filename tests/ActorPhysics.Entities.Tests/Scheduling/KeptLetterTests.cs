@@ -1,6 +1,5 @@
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;

@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Machines;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Processes;
