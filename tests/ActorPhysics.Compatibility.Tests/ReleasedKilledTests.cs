@@ -129,8 +129,9 @@ public sealed class ReleasedKilledTests : IDisposable
 
         await ForceHeldCallsAsync(node);
 
-        await EntityContents.UntilAsync(
-            async () => (await OutboxesAsync(node)).All(page => page.PendingCount + page.DeadCount == 0));
+        // A timer that goes on here gets a record of the periods that it has missed since the data was written.
+        await EntityContents.UntilAsync(async () => (await OutboxesAsync(node)).SelectMany(page => page.Queues)
+            .All(queue => queue.Name == "$periods" || queue.Pending + queue.Dead == 0));
         Assert.Equal(Bank.FinalBalances, await Bank.BalancesAsync(entities));
         Assert.Equal([quickFee], (await Bank.WalletAsync(entities, "anna")).Fees);
         Assert.Equal(["reader: slow-fee"], (await Bank.WalletAsync(entities, "carl")).Fees);
