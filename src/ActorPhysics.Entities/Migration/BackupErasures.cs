@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Protocol.Outbox;
