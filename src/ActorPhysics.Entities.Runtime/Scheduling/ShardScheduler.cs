@@ -60,7 +60,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     private bool MayDeliver =>
         IsLeading && !FirstRaise.IsLacking(_replica) && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
 
-    private bool IsLeading => _replica is { Role: LineRole.Leader, KeepsState: true, IsStopped: false };
+    private bool IsLeading =>
+        _replica is { Role: LineRole.Leader, KeepsState: true, IsStopped: false, Engine.State.Machine: EntityMachine };
 
     /// <summary>
     /// Older data may owe work, which must not wait for a call or for a member that is down. A new shard owes none, so
