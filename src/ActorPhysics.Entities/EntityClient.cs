@@ -224,7 +224,8 @@ public sealed class EntityClient
             if (keyed is null && scope is not null)
             {
                 var transaction = new KeyedTransaction<T>(this, body, cancellation);
-                return await scope.RunAsync(this, (run, use) => run.TransactAsync(use, transaction, cancellation))
+                var limits = new StepLimits(Timeout, cancellation);
+                return await scope.RunAsync(this, (run, use) => run.TransactAsync(use, transaction, limits))
                     .ConfigureAwait(false);
             }
 

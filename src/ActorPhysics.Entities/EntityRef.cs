@@ -208,7 +208,7 @@ public sealed class EntityRef
     }
 
     private Task<CallReply> CallInScopeAsync(KeyScope scope, KeyedCall call, CancellationToken cancellation) =>
-        scope.RunAsync(_entities, (run, use) => run.CallAsync(use, call, cancellation));
+        scope.RunAsync(_entities, (run, use) => run.CallAsync(use, call, new(_entities.Timeout, cancellation)));
 
     private async ValueTask<CallReply> CallUnderKeyAsync(
         Message message, RequestFingerprint fingerprint, CallCertificate? certificate, CancellationToken cancellation)

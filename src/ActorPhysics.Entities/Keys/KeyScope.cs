@@ -86,7 +86,7 @@ internal class KeyScope : IDisposable
             _runs ??= [];
             if (!_runs.TryGetValue((entities.Caller, name), out KeyedRun? run))
             {
-                _runs[(entities.Caller, name)] = run = new KeyedRun(entities, name);
+                _runs[(entities.Caller, name)] = run = new KeyedRun(entities.Caller, name);
             }
 
             running = step(run, new KeyUse { Request = request, Body = body });

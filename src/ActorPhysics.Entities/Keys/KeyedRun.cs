@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -11,14 +12,14 @@ namespace ActorPhysics.Entities.Keys;
 /// repeated every change of the other runs. Thread-safe. See docs/design/automatic-keys.md.
 /// </summary>
 /// <param name="name">Begins with a kind of <see cref="AutomaticReceipts"/>.</param>
-internal sealed class KeyedRun(EntityClient entities, string name)
+internal sealed class KeyedRun(EntityCaller caller, string name)
 {
     private const int MaxCallsPerEntry = 64;
 
     // How long a new change waits for the parallel branches of its run, which may repeat the missing changes.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    private readonly StepLog _log = new(entities, name);
+    private readonly StepLog _log = new(caller, name);
     private readonly Turns _logTurns = new();
 
     // Only the holder of the log's turn uses this. It has the receipts of the calls that this run has announced.
@@ -35,7 +36,7 @@ internal sealed class KeyedRun(EntityClient entities, string name)
     private TaskCompletionSource _nextRepeat = new();
     private bool _hasWaitedInVain;
 
-    public async Task<CallReply> CallAsync(KeyUse use, KeyedCall call, CancellationToken cancellation)
+    public async Task<CallReply> CallAsync(KeyUse use, KeyedCall call, StepLimits limits)
     {
         (AnnouncedCall named, int number) = Begin(call);
         using Turns.Turn turn = await TurnsOf(call.Entity).TakeAsync().ConfigureAwait(false);
@@ -44,14 +45,14 @@ internal sealed class KeyedRun(EntityClient entities, string name)
         {
             while (true)
             {
-                if (await AdmitAsync(use, call, named, cancellation).ConfigureAwait(false) is { } read)
+                if (await AdmitAsync(use, call, named, limits).ConfigureAwait(false) is { } read)
                 {
                     return read;
                 }
 
                 CallReply reply = await call.SendAsync(named.Receipt).ConfigureAwait(false);
                 if (reply is not { Kind: ReplyKind.Failed, Failure: (uint)EntityFailure.KeyReused }
-                    || !StepLog.IsClosed(await _log.ReadAsync(named, cancellation).ConfigureAwait(false)))
+                    || !StepLog.IsClosed(await _log.ReadAsync(named, limits).ConfigureAwait(false)))
                 {
                     hasReceipt = KeyedCall.HasReceipt(reply);
                     return reply;
@@ -69,7 +70,7 @@ internal sealed class KeyedRun(EntityClient entities, string name)
         }
     }
 
-    public async Task<T> TransactAsync<T>(KeyUse use, KeyedTransaction<T> transaction, CancellationToken cancellation)
+    public async Task<T> TransactAsync<T>(KeyUse use, KeyedTransaction<T> transaction, StepLimits limits)
     {
         HashSet<StoredStep> tried = [];
         while (true)
@@ -92,7 +93,7 @@ internal sealed class KeyedRun(EntityClient entities, string name)
                         return done.Result;
                     }
 
-                    await ReadOnAsync(cancellation).ConfigureAwait(false);
+                    await ReadOnAsync(limits).ConfigureAwait(false);
                     continue;
                 }
             }
@@ -102,7 +103,7 @@ internal sealed class KeyedRun(EntityClient entities, string name)
                 return read.Result;
             }
 
-            await RequireAllRepeatedAsync("a transaction", cancellation).ConfigureAwait(false);
+            await RequireAllRepeatedAsync("a transaction", limits).ConfigureAwait(false);
         }
     }
 
@@ -154,7 +155,7 @@ internal sealed class KeyedRun(EntityClient entities, string name)
 
     /// <summary>Returns null once the call may be sent, or the reply of a call that only reads.</summary>
     private async Task<CallReply?> AdmitAsync(
-        KeyUse use, KeyedCall call, AnnouncedCall named, CancellationToken cancellation)
+        KeyUse use, KeyedCall call, AnnouncedCall named, StepLimits limits)
     {
         while (true)
         {
@@ -179,12 +180,12 @@ internal sealed class KeyedRun(EntityClient entities, string name)
                         return null;
                     }
 
-                    await AnnounceAsync(use, cancellation).ConfigureAwait(false);
+                    await AnnounceAsync(use, limits).ConfigureAwait(false);
                     continue;
                 }
             }
 
-            if (earlier is not null && await _log.ReadAsync(named, cancellation).ConfigureAwait(false) is not null)
+            if (earlier is not null && await _log.ReadAsync(named, limits).ConfigureAwait(false) is not null)
             {
                 return null;
             }
@@ -194,12 +195,12 @@ internal sealed class KeyedRun(EntityClient entities, string name)
                 return read;
             }
 
-            await RequireAllRepeatedAsync(call.ToString(), cancellation).ConfigureAwait(false);
+            await RequireAllRepeatedAsync(call.ToString(), limits).ConfigureAwait(false);
         }
     }
 
     /// <summary>The calls that wait share an entry. If another run is ahead, this reads its steps instead.</summary>
-    private async Task AnnounceAsync(KeyUse use, CancellationToken cancellation)
+    private async Task AnnounceAsync(KeyUse use, StepLimits limits)
     {
         var entry = new KeyUse(use);
         lock (_gate)
@@ -212,21 +213,21 @@ internal sealed class KeyedRun(EntityClient entities, string name)
             entry.Calls.AddRange(_toAnnounce.Where(IsNew).Take(MaxCallsPerEntry));
         }
 
-        if (await _log.TryAppendAsync(entry, cancellation).ConfigureAwait(false))
+        if (await _log.TryAppendAsync(entry, limits).ConfigureAwait(false))
         {
             _announced.UnionWith(entry.Calls.Select(each => each.Receipt));
         }
         else
         {
-            await ReadOnAsync(cancellation).ConfigureAwait(false);
+            await ReadOnAsync(limits).ConfigureAwait(false);
         }
 
         bool IsNew(AnnouncedCall call) => !_announced.Contains(call.Receipt) && !_storedCalls.ContainsKey(call.Receipt);
     }
 
-    private async Task ReadOnAsync(CancellationToken cancellation)
+    private async Task ReadOnAsync(StepLimits limits)
     {
-        await foreach (StoredStep step in _log.ReadOnAsync(cancellation).ConfigureAwait(false))
+        await foreach (StoredStep step in _log.ReadOnAsync(limits).ConfigureAwait(false))
         {
             lock (_gate)
             {
@@ -270,11 +271,11 @@ internal sealed class KeyedRun(EntityClient entities, string name)
 
     /// <summary>Returns once no change of another run is missing from this one.</summary>
     /// <exception cref="EntityException">This run has taken another way.</exception>
-    private async Task RequireAllRepeatedAsync(string change, CancellationToken cancellation)
+    private async Task RequireAllRepeatedAsync(string change, StepLimits limits)
     {
         foreach (StoredStep step in Unrepeated(static each => each.HasEffect is null))
         {
-            step.HasEffect = await _log.SettleAsync(step.Call!, cancellation).ConfigureAwait(false);
+            step.HasEffect = await _log.SettleAsync(step.Call!, limits).ConfigureAwait(false);
         }
 
         while (true)
@@ -290,7 +291,7 @@ internal sealed class KeyedRun(EntityClient entities, string name)
                 repeat = _hasWaitedInVain ? throw Diverged(change, missing) : _nextRepeat.Task;
             }
 
-            Task delay = entities.Caller.Runtime.DelayAsync(Patience, entities.Caller.Clock, cancellation);
+            Task delay = caller.Runtime.DelayAsync(Patience, caller.Clock, limits.Cancellation);
             await (await Task.WhenAny(repeat, delay).ConfigureAwait(false)).ConfigureAwait(false);
             lock (_gate)
             {

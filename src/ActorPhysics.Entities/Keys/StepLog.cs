@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
@@ -11,25 +10,23 @@ namespace ActorPhysics.Entities.Keys;
 /// The stored list of the steps that all runs under one key have made. Its entries are receipts with the numbers
 /// 0, 1, 2 without a gap, so a run that finds the next number free knows all of them. Not thread-safe.
 /// </summary>
-internal sealed class StepLog(EntityClient entities, string name)
+internal sealed class StepLog(EntityCaller caller, string name)
 {
     private int _length;
 
     public ByteString NextSlot => ByteString.CopyFromUtf8($"{name}{_length}");
 
-    private EntityCaller Caller => entities.Caller;
-
     /// <summary>Call it once a transaction has stored its receipt in <see cref="NextSlot"/>.</summary>
     public void Advance() => _length++;
 
     /// <summary>Returns false if another run has taken the next slot.</summary>
-    public async Task<bool> TryAppendAsync(KeyUse use, CancellationToken cancellation)
+    public async Task<bool> TryAppendAsync(KeyUse use, StepLimits limits)
     {
         var origin = new Origin { Receipt = NextSlot, Fingerprint = use.ToByteString() };
         var commit = new Commit { Outcomes = { new Outcome { Origin = origin, Reply = new CallReply() } } };
         var request = new EntityRequest { Key = TransactionResults.KeyOf(origin.Receipt), Commit = commit };
         Reply<ReadOnlyMemory<byte>> verdict =
-            await Caller.AskShardAsync(request, entities.Timeout, cancellation).ConfigureAwait(false);
+            await caller.AskShardAsync(request, limits.Timeout, limits.Cancellation).ConfigureAwait(false);
         if (verdict.Result.Span is not [(byte)Verdict.Done])
         {
             return false;
@@ -40,9 +37,9 @@ internal sealed class StepLog(EntityClient entities, string name)
     }
 
     /// <summary>Yields the steps that other runs have added since the last read or write.</summary>
-    public async IAsyncEnumerable<StoredStep> ReadOnAsync([EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<StoredStep> ReadOnAsync(StepLimits limits)
     {
-        while (await ReadAsync(TransactionResults.KeyOf(NextSlot), NextSlot, cancellation).ConfigureAwait(false)
+        while (await ReadAsync(TransactionResults.KeyOf(NextSlot), NextSlot, limits).ConfigureAwait(false)
             is { } receipt)
         {
             Advance();
@@ -60,21 +57,21 @@ internal sealed class StepLog(EntityClient entities, string name)
     }
 
     /// <summary>Returns null if the call has no receipt yet.</summary>
-    public Task<Receipt?> ReadAsync(AnnouncedCall call, CancellationToken cancellation) =>
-        ReadAsync(call.Entity, call.Receipt, cancellation);
+    public Task<Receipt?> ReadAsync(AnnouncedCall call, StepLimits limits) =>
+        ReadAsync(call.Entity, call.Receipt, limits);
 
     /// <summary>
     /// Returns whether an announced call has changed its entity. One that has not arrived there is closed, so that it
     /// never will.
     /// </summary>
-    public async Task<bool> SettleAsync(AnnouncedCall call, CancellationToken cancellation)
+    public async Task<bool> SettleAsync(AnnouncedCall call, StepLimits limits)
     {
-        Receipt? receipt = await ReadAsync(call, cancellation).ConfigureAwait(false);
+        Receipt? receipt = await ReadAsync(call, limits).ConfigureAwait(false);
         if (receipt is null)
         {
             var request = new EntityRequest { Key = call.Entity, Close = new Origin { Receipt = call.Receipt } };
-            await Caller.AskShardAsync(request, entities.Timeout, cancellation).ConfigureAwait(false);
-            receipt = await ReadAsync(call, cancellation).ConfigureAwait(false);
+            await caller.AskShardAsync(request, limits.Timeout, limits.Cancellation).ConfigureAwait(false);
+            receipt = await ReadAsync(call, limits).ConfigureAwait(false);
         }
 
         return receipt is null || EffectWatch.HasEffect(receipt.Reply);
@@ -83,8 +80,8 @@ internal sealed class StepLog(EntityClient entities, string name)
     /// <summary>Whether <see cref="SettleAsync"/> has stored this receipt, and no call.</summary>
     public static bool IsClosed(Receipt? receipt) => receipt is { Fingerprint.IsEmpty: true };
 
-    private Task<Receipt?> ReadAsync(ByteString key, ByteString receipt, CancellationToken cancellation) =>
-        Caller.ReadReceiptAsync(key, receipt, entities.Timeout, cancellation);
+    private Task<Receipt?> ReadAsync(ByteString key, ByteString receipt, StepLimits limits) =>
+        caller.ReadReceiptAsync(key, receipt, limits.Timeout, limits.Cancellation);
 }
 
 /// <summary>A call or a transaction of another run.</summary>
@@ -101,3 +98,6 @@ internal sealed class StoredStep(KeyUse use, AnnouncedCall? call, CallReply repl
     /// <summary>Null until it is known.</summary>
     public bool? HasEffect { get; set; }
 }
+
+/// <summary>The steps of one run may come from clients with different timeouts.</summary>
+internal readonly record struct StepLimits(TimeSpan Timeout, CancellationToken Cancellation);

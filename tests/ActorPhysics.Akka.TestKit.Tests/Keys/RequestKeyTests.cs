@@ -107,6 +107,24 @@ public sealed class RequestKeyTests
     }
 
     [Fact]
+    public async Task A_retry_within_a_request_has_its_own_timeout_and_counts_once()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        {
+            try
+            {
+                return await entities.WithTimeout(TimeSpan.FromTicks(1)).AddAsync("a", 10);
+            }
+            catch (Client.RequestException)
+            {
+                return await entities.AddAsync("a", 10);
+            }
+        });
+
+        Assert.Equal("200 10", await PostAsync(service, "k"));
+    }
+
+    [Fact]
     public async Task A_repeat_takes_the_branch_of_the_first_request()
     {
         await using WebService service = await StartAsync(true, async (EntityClient entities) =>
