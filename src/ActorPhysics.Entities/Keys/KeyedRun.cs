@@ -103,7 +103,9 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
                 return read.Result;
             }
 
-            await RequireAllRepeatedAsync("a transaction", limits).ConfigureAwait(false);
+            // A copy that races with this run may store this very transaction meanwhile.
+            await RequireAllRepeatedAsync("a transaction", limits, each => each.Call is null && !tried.Contains(each))
+                .ConfigureAwait(false);
         }
     }
 
@@ -195,7 +197,7 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
                 return read;
             }
 
-            await RequireAllRepeatedAsync(call.ToString(), limits).ConfigureAwait(false);
+            await RequireAllRepeatedAsync(call.ToString(), limits, static _ => false).ConfigureAwait(false);
         }
     }
 
@@ -270,8 +272,9 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     }
 
     /// <summary>Returns once no change of another run is missing from this one.</summary>
+    /// <param name="mayBeOwn">It also returns for a missing step that the caller has yet to compare with.</param>
     /// <exception cref="EntityException">This run has taken another way.</exception>
-    private async Task RequireAllRepeatedAsync(string change, StepLimits limits)
+    private async Task RequireAllRepeatedAsync(string change, StepLimits limits, Predicate<StoredStep> mayBeOwn)
     {
         foreach (StoredStep step in Unrepeated(static each => each.HasEffect is null))
         {
@@ -283,7 +286,8 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
             Task repeat;
             lock (_gate)
             {
-                if (_unrepeated.Find(static each => each.HasEffect == true) is not { } missing)
+                if (_unrepeated.Find(static each => each.HasEffect == true) is not { } missing
+                    || _unrepeated.Exists(mayBeOwn))
                 {
                     return;
                 }
