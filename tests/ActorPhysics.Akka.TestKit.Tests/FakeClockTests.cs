@@ -224,7 +224,7 @@ public sealed class FakeClockTests
         await using DiaryApp app = await DiaryApp.StartWithAsync(services => services.UseActorPhysicsInMemory());
 
         await app["anna"].AskAsync(new Remind(TimeSpan.Zero, "now"));
-        await Eventually.HoldsAsync(async () => await app.EntriesAsync("anna") is [_], () => "no entry");
+        await app.WaitAsync();
 
         Assert.InRange(Assert.Single(await app.EntriesAsync("anna")).At, before, DateTimeOffset.UtcNow);
     }

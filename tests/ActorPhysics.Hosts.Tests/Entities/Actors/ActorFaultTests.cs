@@ -17,7 +17,7 @@ public sealed class ActorFaultTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task An_orderly_stop_stores_the_told_messages_in_few_commits(int nodes)
+    public async Task An_orderly_stop_of_all_nodes_stores_the_told_messages_in_few_commits(int nodes)
     {
         await using HostCluster cluster = await EntityCluster.New(Host.Akka, nodes: nodes).StartAsync();
         IActorRef wallet = WalletOn(cluster, node: 1);
@@ -29,9 +29,7 @@ public sealed class ActorFaultTests
             wallet.Tell(new Add(1));
         }
 
-        // Nothing can be stored once a majority has stopped.
-        await cluster.StopAsync(1);
-        await Task.WhenAll(Enumerable.Range(2, nodes - 1).Select(cluster.StopAsync));
+        await Task.WhenAll(Enumerable.Range(1, nodes).Select(cluster.StopAsync));
         await Task.WhenAll(Enumerable.Range(1, nodes).Select(cluster.StartAsync));
 
         Assert.Equal(Messages, await cluster.EntitiesOf(1).Get<Wallet>("a").AskAsync(new Add(0)));
