@@ -35,6 +35,8 @@ internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services,
 
     private async Task CatchUpAsync(CancellationToken cancellation)
     {
+        // A timer without a delay is due only at the next whole millisecond of the system's clock.
+        await Task.Delay(InMemoryNode.PollInterval, cancellation).ConfigureAwait(false);
         IOwesWork[] workers = [.. services.GetServices<IOwesWork>()];
         long revision = await DrainNodeAsync(cancellation).ConfigureAwait(false);
         for (bool hadWork = workers.Length > 0; hadWork;)
