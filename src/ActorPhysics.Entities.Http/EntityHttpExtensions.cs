@@ -1,19 +1,16 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Calls;
 using ActorPhysics.Http;
 using ActorPhysics.Http.Idempotency;
 using ActorPhysics.Http.Overload;
-using ActorPhysics.Wire.Outbox;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Microsoft.AspNetCore.Http;
 
 /// <summary>Entities behind HTTP. See docs/guide/entities-http.md.</summary>
-public static partial class EntityHttpExtensions
+public static class EntityHttpExtensions
 {
     /// <summary>Calls the entity under the request's <c>Idempotency-Key</c>, if it has one. Each signed-in caller has keys of their own.</summary>
     public static Task<TReply> AskAsync<TReply>(this EntityRef entity, IRequest<TReply> request, HttpContext http) =>
@@ -87,54 +84,6 @@ public static partial class EntityHttpExtensions
             app.Use(next => new AdmissionMiddleware(next, options.WaitBudget, TimeProvider.System).InvokeAsync);
         }
 
-        return app.Use(ExplainFailuresAsync).Use(RequestScope.InvokeAsync);
+        return app.Use(Problems.ExplainFailuresAsync).Use(RequestScope.InvokeAsync);
     }
-
-    private static async Task ExplainFailuresAsync(HttpContext http, RequestDelegate next)
-    {
-        var earlier = EffectWatch.Begin();
-        try
-        {
-            await next(http).ConfigureAwait(false);
-        }
-        catch (RequestException) when (http.RequestAborted.IsCancellationRequested)
-        {
-            http.Abort();
-        }
-        catch (Exception fault) when (fault is RequestException or ObjectDisposedException { ObjectName: nameof(ActorPhysicsClient) } && !http.Response.HasStarted)
-        {
-            RequestException failure = fault as RequestException ?? new OutcomeUnknownException(UnknownCause.ClientClosed, "The node has stopped.");
-
-            // What holds the key may be an earlier run of this very request.
-            bool isKeyReused = failure is EntityException { Failure: EntityFailure.KeyReused };
-            bool mayHaveTakenEffect = failure.MayHaveTakenEffect || earlier.MayHaveTakenEffect || isKeyReused;
-            (int status, string detail) = ProblemOf(failure, mayHaveTakenEffect);
-            if (status >= StatusCodes.Status500InternalServerError)
-            {
-                RequestFailed(http.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger("ActorPhysics.Http"), failure, http.Request.Path);
-            }
-
-            http.Response.Headers.RetryAfter = status == StatusCodes.Status503ServiceUnavailable ? "1" : null;
-            http.Response.Headers[EffectHeaders.KeyReused] = isKeyReused ? "true" : null;
-            await TypedResults.Problem(detail, statusCode: status, extensions: [new("mayHaveTakenEffect", mayHaveTakenEffect)])
-                .ExecuteAsync(http).ConfigureAwait(false);
-        }
-    }
-
-    private static (int Status, string Detail) ProblemOf(RequestException failure, bool mayHaveTakenEffect) => failure switch
-    {
-        RefusedException => (StatusCodes.Status409Conflict, failure.Message),
-        EntityException { Failure: EntityFailure.InvalidRequest } => (StatusCodes.Status400BadRequest, failure.Message),
-        EntityException { Failure: EntityFailure.Cliff } => (StatusCodes.Status410Gone, failure.Message),
-        EntityException { Failure: EntityFailure.TooLarge } => (StatusCodes.Status413PayloadTooLarge, failure.Message),
-        EntityException { Failure: EntityFailure.KeyReused } => (StatusCodes.Status422UnprocessableEntity, failure.Message),
-        EntityException { Failure: EntityFailure.HandlerFailed or EntityFailure.NotStorable or EntityFailure.SetAside } =>
-            (StatusCodes.Status500InternalServerError, "The request failed" + (mayHaveTakenEffect ? " midway." : ", and changed nothing.")),
-        _ when mayHaveTakenEffect =>
-            (StatusCodes.Status504GatewayTimeout, "The request may have taken effect. It is safe to repeat only under the same Idempotency-Key."),
-        _ => (StatusCodes.Status503ServiceUnavailable, "The request cannot be served now, and changed nothing."),
-    };
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The request to {Path} failed")]
-    private static partial void RequestFailed(ILogger logger, Exception failure, PathString path);
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 
 namespace ActorPhysics.Entities;
 
@@ -12,7 +13,8 @@ public static class OrderedCalls
     /// The ended calls of the first requests. The others have had no effect. If there is none, send the first alone.
     /// </returns>
     public static Task<Task<object?>[]> AskInOrderAsync<TEntity>(
-        EntityClient entities, string id, IReadOnlyList<(object Request, string? IdempotencyKey)> requests)
+        EntityClient entities, string id,
+        IReadOnlyList<(object Request, string? IdempotencyKey, CallContext? Context)> requests)
         where TEntity : Entity
     {
         ArgumentNullException.ThrowIfNull(entities);

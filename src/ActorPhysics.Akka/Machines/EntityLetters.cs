@@ -1,6 +1,7 @@
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Ordering;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Context;
 using Akka.Cluster.Sharding;
 
 namespace ActorPhysics.Akka.Machines;
@@ -26,11 +27,12 @@ internal sealed class EntityLetters<TEntity>(EntityClient entities, string? id) 
                 EntityFailure.InvalidRequest, $"Name the entity: send new {nameof(ShardingEnvelope)}(id, request).");
         }
 
-        // A certificate is for one call, which therefore travels alone.
-        (object, string?)[] run =
+        // A certificate is for one call, and an automatic key is announced first. Such calls travel alone.
+        (object, string?, CallContext?)[] run =
         [
-            .. letters.Select(Unwrap).TakeWhile(each => !each.WantsCertificate)
-                .Select(each => (each.Request, each.Key)),
+            .. letters.Select(letter => (Call: Unwrap(letter), letter.Context))
+                .TakeWhile(each => !each.Call.WantsCertificate && each.Context is not { HasKey: true })
+                .Select(each => (each.Call.Request, each.Call.Key, each.Context)),
         ];
         if (run.Length > 1)
         {
@@ -56,6 +58,7 @@ internal sealed class EntityLetters<TEntity>(EntityClient entities, string? id) 
 
     private async Task<object?> AskAloneAsync(string to, Letter letter)
     {
+        CallContext.Resume(letter.Context);
         (object request, string? key, bool wantsCertificate) = Unwrap(letter);
         EntityRef entity = (letter.IsAsked ? entities : _patient).Get<TEntity>(to);
         return wantsCertificate

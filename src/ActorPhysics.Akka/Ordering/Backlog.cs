@@ -2,6 +2,7 @@ using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Machines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Context;
 using Akka.Actor;
 using Akka.Event;
 
@@ -24,9 +25,21 @@ internal sealed class Backlog(ILetterHandler handler, IActorRef self, ActorSyste
     /// <summary>Ends when the actor has stopped.</summary>
     public Task Abandoned => _abandoned.Task;
 
-    public void Add(object message, IActorRef sender)
+    public bool IsEmpty
     {
-        var letter = new Letter(message, sender.IsNobody() || sender.Equals(system.DeadLetters) ? null : sender);
+        get
+        {
+            lock (_gate)
+            {
+                return _lanes.Count == 0;
+            }
+        }
+    }
+
+    public void Add(object message, IActorRef sender, CallContext? context)
+    {
+        bool hasSender = !sender.IsNobody() && !sender.Equals(system.DeadLetters);
+        var letter = new Letter(message, hasSender ? sender : null, context);
         if (!_isTaking)
         {
             Bury(letter);

@@ -8,6 +8,8 @@ internal sealed class Backlogs
 {
     private readonly ConcurrentDictionary<IActorRef, Backlog> _byActor = [];
 
+    public bool AreEmpty => _byActor.All(each => each.Value.IsEmpty);
+
     public Backlog Of(IActorRef actor, Func<Backlog> create) => _byActor.GetOrAdd(actor, _ => create());
 
     public void Remove(IActorRef actor) => _byActor.TryRemove(actor, out _);

@@ -1,10 +1,11 @@
+using ActorPhysics.Entities.Context;
 using Akka.Actor;
 
 namespace ActorPhysics.Akka.Ordering;
 
 /// <summary>A message that an <see cref="OrderedActor"/> has taken.</summary>
 /// <param name="sender">Null if it has none.</param>
-internal sealed class Letter(object message, IActorRef? sender)
+internal sealed class Letter(object message, IActorRef? sender, CallContext? context)
 {
     /// <summary>
     /// How long a message that nobody awaits may wait out an outage. An entity's receipts last twice as long, so a
@@ -17,6 +18,9 @@ internal sealed class Letter(object message, IActorRef? sender)
     public object Message => message;
 
     public IActorRef? Sender => sender;
+
+    /// <summary>That of the code which has sent it.</summary>
+    public CallContext? Context => context;
 
     public bool IsAsked => sender?.Path.Elements is ["temp", ..];
 

@@ -29,8 +29,11 @@ internal sealed class OrderedActor(Backlogs backlogs, ILetterHandler handler)
                 _backlog.StopTaking();
                 _ = StopAfterAsync(_backlog.WhenCaughtUp(), (IInternalActorRef)Self);
                 break;
+            case SentInContext sent:
+                _backlog.Add(sent.Message, Sender, sent.Context);
+                break;
             default:
-                _backlog.Add(message, Sender);
+                _backlog.Add(message, Sender, context: null);
                 break;
         }
     }

@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Keys;
 using ActorPhysics.Wire.Outbox;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 
 namespace ActorPhysics.Http.Idempotency;
@@ -72,12 +73,58 @@ internal sealed class RequestScope : KeyScope
         http.Features.Set(scope);
         try
         {
-            await next(http).ConfigureAwait(false);
+            await (scope._isSafe ? next(http) : scope.CheckRefusalAsync(http, next)).ConfigureAwait(false);
         }
         finally
         {
             http.Features.Set<RequestScope>(null);
             scope.LetGoOf(http);
+        }
+    }
+
+    /// <summary>
+    /// An endpoint may refuse a request because of states that the first copy of this request has changed. The client
+    /// would conclude that nothing has happened, so it is told of that copy instead.
+    /// </summary>
+    private async Task CheckRefusalAsync(HttpContext http, RequestDelegate next)
+    {
+        HttpResponse response = http.Response;
+        IHttpResponseBodyFeature original = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
+        var body = new HeldRefusal(original.Stream, () => HasRead && HeldRefusal.IsFinalRefusal(response.StatusCode));
+        var holding = new StreamResponseBodyFeature(body, original);
+        http.Features.Set<IHttpResponseBodyFeature>(holding);
+        try
+        {
+            await next(http).ConfigureAwait(false);
+            if (holding.Writer.UnflushedBytes > 0)
+            {
+                await holding.Writer.FlushAsync(CancellationToken.None).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            http.Features.Set(original);
+        }
+
+        if (body.Held is not { } held)
+        {
+            return;
+        }
+
+        try
+        {
+            await RequireNoMissedChangeAsync().ConfigureAwait(false);
+        }
+        catch (Exception fault) when (Problems.AsFailure(fault) is { } failure)
+        {
+            response.Clear();
+            await Problems.WriteAsync(http, failure, afterEffects: true).ConfigureAwait(false);
+            return;
+        }
+
+        if (held.Length > 0)
+        {
+            await response.Body.WriteAsync(held.ToArray(), CancellationToken.None).ConfigureAwait(false);
         }
     }
 

@@ -23,7 +23,8 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
     private EntityCaller Caller => entities.Caller;
 
     /// <returns>The outcomes of the first requests. The others have not taken effect.</returns>
-    public async Task<Task<object?>[]> RunAsync(IReadOnlyList<(object Request, string? IdempotencyKey)> requests)
+    public async Task<Task<object?>[]> RunAsync(
+        IReadOnlyList<(object Request, string? IdempotencyKey, CallContext? Context)> requests)
     {
         using Activity? span = EntitySpans.StartCall(type.Name, id, requests[0].Request.GetType().Name);
         var deadline = new TimeLimit(Caller.Clock, entities.Timeout);
@@ -48,11 +49,13 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
     private static async Task<object?> UnwrapAsync(Member member, ValueTask<CallReply> reply) =>
         (await reply.ConfigureAwait(false)).Unwrap(member.Handler.Reply);
 
-    private void Number(IReadOnlyList<(object Request, string? IdempotencyKey)> requests)
+    private void Number(IReadOnlyList<(object Request, string? IdempotencyKey, CallContext? Context)> requests)
     {
         int bytes = 0;
-        foreach ((object request, string? idempotencyKey) in requests.Take(EntityRequests.MaxRunLength))
+        foreach ((object request, string? idempotencyKey, CallContext? context)
+            in requests.Take(EntityRequests.MaxRunLength))
         {
+            using RequestValues.Scope values = RequestValues.Replace(context?.Values);
             if (TryEncode(request, idempotencyKey) is not var (handler, call))
             {
                 return;

@@ -31,6 +31,7 @@ internal sealed class ReadGate
         _entities = entities;
         _type = type;
         _kind = kind;
+        entities.KeyScope?.NoteRead(entities);
         Flow.Current?.HasUsedClient = true;
     }
 

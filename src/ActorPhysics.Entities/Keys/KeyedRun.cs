@@ -77,7 +77,9 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
         {
             using (await _logTurns.TakeAsync().ConfigureAwait(false))
             {
-                foreach (StoredStep earlier in Unrepeated(each => each.Call is null && tried.Add(each)))
+                // An entry without its replies fits no transaction, and ends the search.
+                foreach (StoredStep earlier in Unrepeated(each => each.Call is null && tried.Add(each))
+                    .OrderBy(each => each.Reply.IsErased))
                 {
                     if (await TryRepeatAsync(use, transaction, earlier).ConfigureAwait(false) is { } repeated)
                     {
@@ -106,6 +108,22 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
             // A copy that races with this run may store this very transaction meanwhile.
             await RequireAllRepeatedAsync("a transaction", limits, each => each.Call is null && !tried.Contains(each))
                 .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>For a run that ends. The calls of other runs that have not arrived yet are closed.</summary>
+    /// <exception cref="EntityException">Another run has made a change that this one has not repeated.</exception>
+    public async Task RequireNoMissedChangeAsync(StepLimits limits)
+    {
+        using (await _logTurns.TakeAsync().ConfigureAwait(false))
+        {
+            await ReadOnAsync(limits).ConfigureAwait(false);
+        }
+
+        await SettleAsync(limits).ConfigureAwait(false);
+        if (Unrepeated(static each => each.HasEffect == true) is [var missing, ..])
+        {
+            throw Diverged("its answer", missing);
         }
     }
 
@@ -276,11 +294,7 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     /// <exception cref="EntityException">This run has taken another way.</exception>
     private async Task RequireAllRepeatedAsync(string change, StepLimits limits, Predicate<StoredStep> mayBeOwn)
     {
-        foreach (StoredStep step in Unrepeated(static each => each.HasEffect is null))
-        {
-            step.HasEffect = await _log.SettleAsync(step.Call!, limits).ConfigureAwait(false);
-        }
-
+        await SettleAsync(limits).ConfigureAwait(false);
         while (true)
         {
             Task repeat;
@@ -301,6 +315,14 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
             {
                 _hasWaitedInVain = repeat == _nextRepeat.Task;
             }
+        }
+    }
+
+    private async Task SettleAsync(StepLimits limits)
+    {
+        foreach (StoredStep step in Unrepeated(static each => each.HasEffect is null))
+        {
+            step.HasEffect = await _log.SettleAsync(step.Call!, limits).ConfigureAwait(false);
         }
     }
 

@@ -67,8 +67,8 @@ internal sealed class KeyedTransaction<T>(
     {
         if (earlier.Reply.IsErased)
         {
-            // Nothing is left to compare with, so it counts as the same one.
-            HasReceipt = true;
+            // Nothing is left to compare with. A change thus stays missing, so that the run cannot make it again.
+            HasReceipt = !earlier.Use.HasEffect;
             throw WithoutJournal(earlier.Use);
         }
 
@@ -154,9 +154,10 @@ internal sealed class KeyedTransaction<T>(
 
     private static Exception WithoutJournal(KeyUse earlier) => earlier.IsRefused
         ? new RefusedException(Receipts.ErasedRefusal)
-        : new Outcomes.UnreadableReplyException(
-            new EntityException(
-                EntityFailure.IncompatibleState, "Its replies have been erased, or were too large to keep."));
+        : new EntityException(
+            EntityFailure.KeyReused,
+            "An earlier run under this key has committed a transaction. It cannot be repeated, because its replies "
+            + "have been erased, or were too large to keep.");
 
     private async Task<T> ReadAsync(EntityTransaction transaction)
     {

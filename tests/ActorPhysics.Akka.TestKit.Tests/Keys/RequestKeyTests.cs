@@ -1,8 +1,12 @@
 using System.Security.Claims;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;
+using Akka.Actor;
+using Akka.Cluster.Sharding;
+using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Akka.Testing.Tests.Keys;
 
@@ -160,6 +164,97 @@ public sealed class RequestKeyTests
         Assert.Equal(0, await service.Entities.CentsAsync("b"));
     }
 
+    [Theory]
+    [InlineData("call")]
+    [InlineData("transaction")]
+    [InlineData("throw")]
+    [InlineData("no body")]
+    public async Task A_repeat_is_not_refused_for_what_the_first_request_has_changed(string way)
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        {
+            if (await entities.CentsAsync("a") < 10)
+            {
+                return way switch
+                {
+                    "throw" => throw new RefusedException("No money."),
+                    "no body" => Results.Conflict(),
+                    _ => Results.Conflict("No money."),
+                };
+            }
+
+            return Results.Ok(
+                await (way == "transaction" ? entities.MoveAsync("a", "b", 10) : entities.AddAsync("a", -10)));
+        });
+        await service.Entities.AddAsync("a", 10);
+
+        Assert.StartsWith("200", await PostAsync(service, "k"), StringComparison.Ordinal);
+
+        string repeat = await PostAsync(service, "k");
+        Assert.Matches("^422 .*has taken effect.*\"mayHaveTakenEffect\":true", repeat);
+        Assert.DoesNotContain("No money", repeat, StringComparison.Ordinal);
+        Assert.Matches(way == "no body" ? "^409 .*Conflict" : "^409 .*No money", await PostAsync(service, "other"));
+    }
+
+    [Fact]
+    public async Task A_repeat_that_finds_its_work_done_keeps_its_own_answer()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+            await entities.CentsAsync("a") is > 0 and var cents ? cents : await entities.AddAsync("a", 10));
+
+        Assert.Equal("200 10", await PostAsync(service, "k"));
+        Assert.Equal("200 10", await PostAsync(service, "k"));
+    }
+
+    [Fact]
+    public async Task A_refusal_after_all_repeated_changes_stays()
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        {
+            await entities.AddAsync("attempts", 1);
+            return Results.Conflict(await entities.CentsAsync("attempts"));
+        });
+
+        Assert.Equal("409 1", await PostAsync(service, "k"));
+        Assert.Equal("409 1", await PostAsync(service, "k"));
+    }
+
+    [Fact]
+    public async Task Messages_to_an_entitys_actor_have_the_key()
+    {
+        await using WebService service = await StartAsync(true, (ActorRegistry actors) =>
+        {
+            actors.Get<Purse>().Tell(new ShardingEnvelope("a", new Add(1)));
+            actors.Get<Purse>().Tell(new ShardingEnvelope("a", new Add(1)));
+            return actors.Get<Purse>().Ask<long>(new ShardingEnvelope("a", new Add(10)), Eventually.Patience);
+        });
+
+        Assert.Equal("200 12", await PostAsync(service, "k"));
+        Assert.Equal("200 12", await PostAsync(service, "k"));
+        Assert.Equal("200 24", await PostAsync(service, key: null));
+    }
+
+    [Fact]
+    public async Task Each_message_to_an_entitys_actor_has_the_tenant_of_its_own_sender()
+    {
+        await using WebService service = await WebService.StartAsync(
+            physics => physics.AddEntity<Purse>("purse"), services: services => services.UseTenantValue("shop"));
+        IActorRef purses = service.Services.GetRequiredService<ActorRegistry>().Get<Purse>();
+
+        Task<long>[] asks = [.. Enumerable.Range(0, 90).Select(count =>
+        {
+            using IDisposable tenant = RequestValues.Set("shop", (count % 3) switch { 0 => "a", 1 => "b", _ => null });
+            return purses.Ask<long>(new ShardingEnvelope("a:1", new Add(1)), Eventually.Patience);
+        })];
+
+        for (int count = 0; count < asks.Length; count += 3)
+        {
+            Assert.Equal((count / 3) + 1, await asks[count]);
+            await Assert.ThrowsAsync<RefusedException>(() => asks[count + 1]);
+            await Assert.ThrowsAsync<RefusedException>(() => asks[count + 2]);
+        }
+    }
+
     [Fact]
     public async Task A_repeat_does_not_finish_what_the_first_request_has_undone()
     {
@@ -246,7 +341,30 @@ public sealed class RequestKeyTests
         await service.Entities.Get<Purse>("b").AskAsync(new Wipe());
         await service.Services.WaitForOwedWorkAsync(timeout: Eventually.Patience);
 
-        Assert.StartsWith("504", await PostAsync(service, "k"), StringComparison.Ordinal);
+        Assert.Matches("^422 .*have been erased", await PostAsync(service, "k"));
+        Assert.Equal(95, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
+    public async Task Another_transaction_does_not_pass_for_one_whose_replies_are_erased()
+    {
+        int runs = 0;
+        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        {
+            if (++runs > 1)
+            {
+                await Record.ExceptionAsync(() => entities.MoveAsync("a", "c", 1));
+            }
+
+            return await entities.MoveAsync("a", "b", 5);
+        });
+        await service.Entities.AddAsync("a", 100);
+        Assert.Equal("200 5", await PostAsync(service, "k"));
+
+        await service.Entities.Get<Purse>("b").AskAsync(new Wipe());
+        await service.Services.WaitForOwedWorkAsync(timeout: Eventually.Patience);
+
+        Assert.StartsWith("422", await PostAsync(service, "k"), StringComparison.Ordinal);
         Assert.Equal(95, await service.Entities.CentsAsync("a"));
     }
 

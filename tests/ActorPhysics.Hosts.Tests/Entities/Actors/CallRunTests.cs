@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
@@ -69,8 +70,8 @@ public sealed class CallRunTests(SharedClusters clusters)
     public async Task Calls_go_on_one_at_a_time_if_their_replies_are_too_large_for_one_response(Host host)
     {
         EntityClient entities = await EntitiesAsync(host);
-        (object, string?) large = (new Repeat("r", 200_000), null);
-        (object, string?) deposit = (new Add(1), null);
+        (object, string?, CallContext?) large = (new Repeat("r", 200_000), null, null);
+        (object, string?, CallContext?) deposit = (new Add(1), null, null);
 
         Task<object?>[] outcomes =
             await OrderedCalls.AskInOrderAsync<Wallet>(entities, _id, [large, deposit, large, deposit]);
