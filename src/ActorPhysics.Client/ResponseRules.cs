@@ -300,13 +300,13 @@ internal sealed class ResponseRules(ClientCore core)
         }
     }
 
-    /// <summary>A state machine's refusal is part of the history, so its reason comes as the command's result.</summary>
     private static RequestRefusedException RefusalOf(ResponseOutcome outcome, NodeLink by, in ClientResponse answer) =>
         new(outcome, $"{by.Address}: {Reason(answer)}")
         {
             Code = answer.Code == RefusalCode.None ? UncodedRefusals.CodeOf(answer.Detail) : answer.Code,
         };
 
+    /// <summary>A machine's refusal is part of the history, so its reason comes as the command's result.</summary>
     private static string Reason(in ClientResponse response) =>
         Text(response.Outcome is (ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge) && response.Detail.IsEmpty ? response.Result : response.Detail);
 

@@ -33,7 +33,8 @@ internal static class BodyText
         }
 
         // The reader knows its encoding after its first read.
-        using var reader = new StreamReader(new MemoryStream(body.ToArray()), encoding);
+        using var content = new ReadOnlyMemoryContent(body);
+        using var reader = new StreamReader(content.ReadAsStream(), encoding);
         _ = reader.Peek();
         return reader.CurrentEncoding is UTF8Encoding ? body : Encoding.UTF8.GetBytes(reader.ReadToEnd());
     }
