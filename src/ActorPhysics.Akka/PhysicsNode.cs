@@ -88,12 +88,16 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         StorageFailed = Settings.Wal?.Failure ?? Persistence.RollbackCheck.LossOf(system) ?? new TaskCompletionSource<string>().Task;
         _rules = new FoundingRules(Settings.Options);
         (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource<bool> started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
-        bool needsArchive = !setup.IsInMemory && NewStore.IsProduction(HostedNode.FindServices(system));
-        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict, needsArchive);
+        IServiceProvider? services = HostedNode.FindServices(system);
+        var backlogs = new Ordering.Backlogs();
+        var findings = new HostFindings(
+            () => _clusterSplit,
+            () => StorageFailure ?? SingleNode?.Conflict,
+            () => !backlogs.AreEmpty,
+            setup.IsInMemory ? Deployment.None : NewStore.DeploymentOf(services));
 
         // The node's actor and the client need each other, and the actor may ask first.
         var client = new TaskCompletionSource<ActorPhysicsClient>();
-        IServiceProvider? services = HostedNode.FindServices(system);
         EntityHost entities = _entities = new EntityHost(setup.Machines, services, () => client.Task.Result);
         var clock = new NodeClock(setup.Time) { MayStandStill = setup.IsInMemory && setup.Time != TimeProvider.System };
         Props actor = Props.Create(() => new NodeActor(settings, setup, clock, entities, rules, findings, started, ended));
@@ -105,7 +109,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _archive = ArchiveWatch.IsWanted(Settings.Options) ? new ArchiveHost(Settings.Options, data, Client, WithArchiveWatchAsync) : null;
         _ = CloseClientAsync();
         _ = NodeExit.Of(system).FailAfterAsync(_ended.Task, "the node's actor has stopped");
-        Stop = new NodeStop(this, system, _actor, _ended.Task, () => _archive?.FinishAsync() ?? Task.CompletedTask);
+        Stop = new NodeStop(
+            this, system, _actor, _ended.Task, backlogs, () => _archive?.FinishAsync() ?? Task.CompletedTask);
         Stop.AddPhases();
         if (system.Settings.HasCluster)
         {

@@ -159,6 +159,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         activity.Incarnation = _node.Local.Run.Value;
         activity.OpenAttempts = (uint)Drain.OpenAttempts;
         activity.IsStopping = Drain.HasBegun;
+        activity.HasToldMessages = _node.Ports.HasToldMessages?.Invoke() == true;
         return EntityRequests.Encode(activity);
     }
 

@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
 namespace ActorPhysics.Akka.Testing.Tests;
@@ -43,6 +44,34 @@ public sealed class DataDirectoryTests : IDisposable
         await AssertRefusedAsync($"its data is in {file}-log", $"DataDirectory={_volume}");
         await AssertRefusedAsync($"its data is in {file}-log", $"DataDirectory={Folder}");
         Assert.Equal(2, await DepositAsync($"DataDirectory={file}-log"));
+    }
+
+    [Theory]
+    [InlineData("Production")]
+    [InlineData("Staging")]
+    public async Task No_empty_cluster_begins_beside_the_archive_of_an_earlier_one(string environment)
+    {
+        string archive = $"Archive={Path.Combine(_volume, "archive")}";
+        string mistyped = $"DataDirectory={Path.Combine(_volume, "other")}";
+        Assert.Equal(1, await DepositAsync(Service([$"DataDirectory={Folder}", archive], environment)));
+
+        // The second start finds the folder that the first has made.
+        for (int start = 0; start < 2; start++)
+        {
+            await using WebApplication app = Service([mistyped, archive], environment);
+            await app.StartAsync(CancellationToken.None);
+            HealthCheckService health = app.Services.GetRequiredService<HealthCheckService>();
+            await Eventually.HoldsAsync(async () => (await health.CheckHealthAsync()).Entries.Values.Any(entry =>
+                entry.Status == HealthStatus.Unhealthy
+                && $"{entry.Description}".Contains("holds an earlier one", StringComparison.Ordinal)));
+            EntityRef anna = app.Services.GetRequiredService<EntityClient>().WithTimeout(TimeSpan.FromSeconds(1))
+                .Get<Account>("anna");
+            await Assert.ThrowsAnyAsync<Client.RequestException>(() => anna.AskAsync(new Deposit("anna", 1)));
+            await app.StopAsync(CancellationToken.None);
+        }
+
+        Assert.Equal(2, await DepositAsync(Service([$"DataDirectory={Folder}", archive], environment)));
+        Assert.Equal(1, await DepositAsync(Service([mistyped, $"{archive}2"], environment)));
     }
 
     [Fact]

@@ -5,7 +5,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>Reads what the actor system adds to its node's status.</summary>
-internal sealed record HostFindings(Func<string> ClusterSplit, Func<string?> Problem, bool NeedsArchive);
+internal sealed record HostFindings(
+    Func<string> ClusterSplit, Func<string?> Problem, Func<bool> HasToldMessages, Hosting.Nodes.Deployment Deployment);
 
 /// <summary>A node's <see cref="Health"/> for Microsoft's health checks, which report an exception as unhealthy.</summary>
 internal static class NodeHealthChecks

@@ -12,7 +12,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// <param name="ended">Ends with that actor.</param>
 /// <param name="finishArchive">Takes the last restore point.</param>
 internal sealed class NodeStop(
-    PhysicsNode node, ActorSystem system, IActorRef actor, Task ended, Func<Task> finishArchive)
+    PhysicsNode node, ActorSystem system, IActorRef actor, Task ended, Backlogs backlogs, Func<Task> finishArchive)
 {
     private static readonly TimeSpan Nearby = TimeSpan.FromSeconds(5);
 
@@ -21,7 +21,7 @@ internal sealed class NodeStop(
     private Task? _drain;
 
     /// <summary>The messages that the actors of entities and machines have taken.</summary>
-    public Backlogs Backlogs { get; } = new();
+    public Backlogs Backlogs => backlogs;
 
     /// <summary>How long the node's own phases can take together.</summary>
     public TimeSpan Limit =>

@@ -98,10 +98,24 @@ internal sealed class CallDrain(NodeCore node, EntityRuntime runtime) : ITimerTa
         node.Loop.SetTimer(node.Loop.Now + CheckPeriod, this, tag: 0);
     }
 
-    /// <summary>A node that stops at the same time needs a quorum to store its results. Null until it has answered.</summary>
-    private bool? NeedsThisNode(NodeId peer) => runtime.Attempts.Peers.Read(peer, _began) is { } activity
-        ? activity.OpenAttempts > 0 && (activity.IsStopping || node.Loop.Now.Since(_began) < SignalSpread)
-        : null;
+    /// <summary>
+    /// A node that stops too needs a quorum to store its results. A call can be repeated and a told message cannot, so
+    /// that is also awaited whenever the quorum may go with this node. Null until the peer has answered.
+    /// </summary>
+    private bool? NeedsThisNode(NodeId peer)
+    {
+        if (runtime.Attempts.Peers.Read(peer, _began) is not { } activity)
+        {
+            return null;
+        }
+
+        bool mayStopToo = activity.IsStopping || node.Loop.Now.Since(_began) < SignalSpread;
+        return (activity.OpenAttempts > 0 && mayStopToo)
+            || (activity.HasToldMessages && (mayStopToo || node.Directory.Others.Any(IsLeaving)));
+    }
+
+    private bool IsLeaving(NodeId peer) =>
+        !node.Ports.Network.IsConnected(peer) || runtime.Attempts.Peers.Read(peer, _began) is { IsStopping: true };
 
     private void HandOverIdleShards()
     {

@@ -34,7 +34,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
     private readonly TimeProvider _time;
     private readonly NodeClock _clock;
     private readonly IDiskListener? _disk;
-    private readonly bool _isProduction;
+    private readonly Deployment _deployment;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EntityHost _entities;
     private readonly Lazy<ActorPhysicsClient> _client;
@@ -67,7 +67,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _clock = new NodeClock(_time);
         Effects = effects ?? new EffectDeliverers();
         _disk = disk;
-        _isProduction = NewStore.IsProduction(services);
+        _deployment = NewStore.DeploymentOf(services);
         _client = new(() => NodeLinkConnection.Connect(_options, _clock, () => Address is null ? null : _core));
         _entities = new EntityHost(machines, services, () => _client.Value);
     }
@@ -253,7 +253,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             ScrubJournal = _storage.Journal is WriteAheadJournal log ? log.BeginScrub : null,
             Entities = _entities,
             UsesEntities = _entities.HasClient,
-            NeedsArchive = _isProduction,
+            Deployment = _deployment,
         };
         _core = new NodeCore(withEntities, local, _machines, Effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);

@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -48,8 +49,13 @@ internal static class NewStore
             ? $"{Path.GetFullPath(folder)} holds an unpacked backup, beside which the node would start empty. {remedy}"
             : null;
 
-    public static bool IsProduction(IServiceProvider? services) =>
-        services?.GetService<IHostEnvironment>()?.IsProduction() == true;
+    public static Deployment DeploymentOf(IServiceProvider? services) =>
+        services?.GetService<IHostEnvironment>() switch
+    {
+        { } environment when environment.IsProduction() => Deployment.Production,
+        { } environment when !environment.IsDevelopment() => Deployment.Other,
+        _ => Deployment.None,
+    };
 
     private static string? FindRemedy(string path, IServiceProvider? services, string example)
     {

@@ -2,19 +2,21 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.Requests;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Founding;
 
 /// <summary>
-/// Asks the other known nodes before one or two empty founders begin a group. It may have grown onto those nodes, so its founders alone cannot
-/// tell a first start from a lost disk. See docs/design/identity.md. Used on the loop.
+/// Empty founders cannot tell a first start from lost disks, so they ask whoever can: the archive, and the nodes onto
+/// which a group of one or two may have grown. See docs/design/identity.md. Used on the loop.
 /// </summary>
-internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
+internal sealed partial class FoundingConsent(NodeCore node) : ITimerTarget
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
@@ -27,11 +29,22 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
     // Groups whose entries were seen on another node. That node may stop, and it shows no replica while it is being recovered.
     private readonly HashSet<GroupId> _foundElsewhere = [];
     private MonotonicTime _startedAt;
+    private string? _refusal;
+
+    public IEnumerable<NodeProblem> Problems =>
+        _refusal is not null && AwaitsArchive ? [new NodeProblem(_refusal, BlocksReadiness: true)] : [];
+
+    /// <summary>Whether the cluster would begin here, and the archive has not said that it is the first.</summary>
+    private bool AwaitsArchive => AsksArchive(node) && node.Archive is { IsOwned: not false } archive
+        && Unfounded.Any(group => group.Id == archive.LeadingGroup);
 
     private IEnumerable<HostedGroup> Unfounded => node.Replicas.All.Where(group =>
         group is { Settings.Options.NeedsFoundingConsent: true, RetiredBecause: null, Actor: null or { Boundaries.Appended.Value: 0 } });
 
-    public static bool AppliesTo(GroupOrigin group, ClusterSettings cluster) =>
+    public static bool AppliesTo(GroupOrigin group, NodeCore node) => AsksOtherNodes(group, node.Options.Cluster)
+        || (group is { Charter: null, Recovery: null } && AsksArchive(node));
+
+    public static bool AsksOtherNodes(GroupOrigin group, ClusterSettings cluster) =>
         group is { Charter: null, Recovery: null, Founding.Members.Length: < Growth.Copies }
         && (cluster.Discovery is not null || cluster.Nodes.Any(listed => group.FounderOn(listed.Id).IsNone));
 
@@ -61,7 +74,16 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
                     group.Actor!.Signal(new GroupFoundMail(holder.Node));
                 }
 
-                if (!_foundElsewhere.Contains(group.Id) && MayFound(group, answers, askedAfter))
+                if (_foundElsewhere.Contains(group.Id) || !MayFound(group, answers, askedAfter))
+                {
+                    continue;
+                }
+
+                if (AwaitsArchive)
+                {
+                    ReportOwnedArchive();
+                }
+                else
                 {
                     group.Actor!.Signal(new FoundingAllowedMail());
                 }
@@ -70,6 +92,12 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
             AskLater();
         });
     }
+
+    private static bool AsksArchive(NodeCore node) => node.Ports.Deployment != Deployment.None
+        && ArchiveWatch.IsWanted(node.Options) && string.IsNullOrEmpty(node.Options.Cluster.RestoreFrom);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "{Refusal}")]
+    private static partial void LogRefusal(ILogger logger, string refusal);
 
     private static bool Stands(HostedGroup group) => group.Actor is { IsStopped: false, Role: LineRole.PreCandidate };
 
@@ -89,6 +117,11 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
 
     private bool MayFound(HostedGroup group, IReadOnlyList<NodeStatus> answers, TimeSpan askedAfter)
     {
+        if (!AsksOtherNodes(group.Origin, node.Options.Cluster))
+        {
+            return true;
+        }
+
         // The other founder is left out, because it answers with its pre-vote.
         NodeId[] peers = [.. node.Directory.Others.Where(peer => group.Origin.FounderOn(peer).IsNone)];
         NodeStatus[] heard = [.. answers.Where(status => peers.Contains(status.Node))];
@@ -97,6 +130,18 @@ internal sealed class FoundingConsent(NodeCore node) : ITimerTarget
         return group.Settings.Options.NeedsAllFounders
             ? hasHeardAll && !held.Any()
             : (hasHeardAll || askedAfter >= AnswerWait) && !held.Contains(group.Origin.Founding.Incarnation);
+    }
+
+    private void ReportOwnedArchive()
+    {
+        if (_refusal is null && node.Archive is { IsOwned: true })
+        {
+            _refusal =
+                $"{node.Id} has no data, and begins no empty cluster, because its Archive holds an earlier one. "
+                + "Name the place of that cluster's data, start its other nodes, or run 'actorphysics restore'. "
+                + "To begin anew, set Archive to an empty address";
+            LogRefusal(node.Logger, _refusal);
+        }
     }
 
     private void AskLater()

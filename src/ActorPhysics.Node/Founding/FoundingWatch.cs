@@ -39,7 +39,7 @@ internal sealed partial class FoundingWatch(NodeCore node) : ITimerTarget
 
             if (_incomplete.Select(node.Replicas.Find).FirstOrDefault(WaitsForAllFounders) is { } group)
             {
-                IEnumerable<NodeId> others = group.Settings.Options.NeedsFoundingConsent ? node.Directory.Others : [];
+                IEnumerable<NodeId> others = AsksOtherNodes(group) ? node.Directory.Others : [];
                 string awaited = string.Join(", ", group.Origin.Founding.Members.Select(member => member.Node).Union(others));
                 yield return new NodeProblem(
                     $"{node.Id} has no data of group '{group.Name}', which is founded only when all of {awaited} run on empty storage "
@@ -116,8 +116,11 @@ internal sealed partial class FoundingWatch(NodeCore node) : ITimerTarget
     private static bool WaitsForAllFounders(HostedGroup? group) =>
         group is { Settings.Options.NeedsAllFounders: true, Actor: { Role: LineRole.PreCandidate, Boundaries.Appended.Value: 0 } };
 
-    private static bool WaitsForConsent(HostedGroup? group) =>
-        group is { Settings.Options.NeedsFoundingConsent: true, Actor: { Role: LineRole.PreCandidate, Boundaries.Appended.Value: 0 } };
+    private bool WaitsForConsent(HostedGroup? group) =>
+        group is { Actor: { Role: LineRole.PreCandidate, Boundaries.Appended.Value: 0 } } && AsksOtherNodes(group);
+
+    private bool AsksOtherNodes(HostedGroup group) =>
+        FoundingConsent.AsksOtherNodes(group.Origin, node.Options.Cluster);
 
     /// <summary>Followers need not hear each other, so they leave the question to their leader.</summary>
     private bool MissesFounder()

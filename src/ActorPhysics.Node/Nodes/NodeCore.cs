@@ -60,6 +60,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
         Foundings = new LocalFoundings(this);
+        FoundingConsent = new FoundingConsent(this);
         FoundingWatch = new FoundingWatch(this);
         Causal = new CausalSpaces(this);
         Byzantine = new BftGroups(this);
@@ -179,6 +180,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public LocalFoundings Foundings { get; }
 
+    public FoundingConsent FoundingConsent { get; }
+
     public FoundingWatch FoundingWatch { get; }
 
     public CausalSpaces Causal { get; }
@@ -290,7 +293,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         DeclaredSpaces.Start();
         ExpectedShards.Start();
         FoundingWatch.Start();
-        new FoundingConsent(this).Start();
+        FoundingConsent.Start();
         ClockWatch.Start();
         Fitness.Start();
         Archive?.Start();

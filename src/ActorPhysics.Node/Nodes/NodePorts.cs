@@ -96,8 +96,10 @@ internal sealed record NodePorts(
     /// <summary>Why the host cannot serve, whatever its replicas say; the result is null while it can.</summary>
     public Func<string?>? HostProblem { get; init; }
 
-    /// <summary>Whether the health minds that the settings say nothing about continuous backup.</summary>
-    public bool NeedsArchive { get; init; }
+    /// <summary>Whether the host's actors have taken messages that are not stored yet.</summary>
+    public Func<bool>? HasToldMessages { get; init; }
+
+    public Deployment Deployment { get; init; }
 
     /// <inheritdoc cref="FailureLog.Listener"/>
     public Action<ReportedFailure>? OnFailure { get; init; }

@@ -69,7 +69,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
             Options = settings.Options with
             {
                 NeedsAllFounders = NeedsAllFounders(group),
-                NeedsFoundingConsent = FoundingConsent.AppliesTo(group, node.Options.Cluster),
+                NeedsFoundingConsent = FoundingConsent.AppliesTo(group, node),
             },
             Capacity = node.Capacity,
             LogCache = node.LogCache,

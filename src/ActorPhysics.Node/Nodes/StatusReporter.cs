@@ -107,7 +107,8 @@ internal sealed class StatusReporter(NodeCore node)
     {
         const string Problem =
             "there is no continuous backup. Set Physics__Archive (archive.address) to its address, or to 'none'";
-        return node.Ports.NeedsArchive && node.Options is { Archive.Address: null, Node.TakesReplicas: true }
+        return node.Ports.Deployment == Deployment.Production
+            && node.Options is { Archive.Address: null, Node.TakesReplicas: true }
             ? [new NodeProblem(Problem, BlocksReadiness: false) { IsOfArchive = true }]
             : [];
     }
@@ -118,6 +119,7 @@ internal sealed class StatusReporter(NodeCore node)
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
             .Concat(node.Fitness.Problems)
             .Concat(node.FoundingWatch.Problems)
+            .Concat(node.FoundingConsent.Problems)
             .Concat(node.ClockWatch.Problems)
             .Concat(node.Archive?.Problems ?? [])
             .Concat(MissingArchive())

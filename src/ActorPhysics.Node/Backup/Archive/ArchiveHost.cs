@@ -11,6 +11,9 @@ internal sealed class ArchiveHost : IAsyncDisposable
     // A store that hangs must not use up the time that a stop has for handing over.
     private static readonly TimeSpan LastPointTimeout = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan OwnerTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LoopRetry = TimeSpan.FromMilliseconds(100);
+
     private readonly CancellationTokenSource _stopping = new();
     private readonly Func<Action<ArchiveWatch>, Task> _onLoop;
     private readonly IArchiveStore _store;
@@ -34,6 +37,7 @@ internal sealed class ArchiveHost : IAsyncDisposable
         _archiver = new Archiver(client, _store, policy, ArchivePlace.Of(options, data), _stopping.Token);
         _run = Task.WhenAll(
             Task.Run(() => _archiver.RunAsync(() => AskAsync(watch => watch.IsResponsible)), CancellationToken.None),
+            Task.Run(ReportOwnerAsync, CancellationToken.None),
             Task.Run(() => CheckAccessAsync(policy), CancellationToken.None));
     }
 
@@ -46,6 +50,20 @@ internal sealed class ArchiveHost : IAsyncDisposable
         await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _store.Dispose();
         _stopping.Dispose();
+    }
+
+    /// <summary>A store that fails counts as empty, because no cluster may depend on its archive to start.</summary>
+    private async Task ReportOwnerAsync()
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        limit.CancelAfter(OwnerTimeout);
+        Task<byte[]?> owner = Task.Run(() => _store.ReadAsync(ArchiveNames.Owner, limit.Token), limit.Token);
+        await ((Task)owner.WaitAsync(limit.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool isOwned = owner.IsCompletedSuccessfully && await owner.ConfigureAwait(false) is not null;
+        while (await AskAsync(watch => watch.IsOwned = isOwned).ConfigureAwait(false) is null)
+        {
+            await Task.Delay(LoopRetry, _stopping.Token).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Finds a folder that is not shared, or a key that is missing, before this node has to write the archive.</summary>

@@ -59,6 +59,9 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     /// <summary>Why this node could not go on with the archive if it became the leader; null if it could.</summary>
     public string? OwnTrouble { get; set; }
 
+    /// <summary>Whether the archive had an owner when the node started. Null until the store has been asked.</summary>
+    public bool? IsOwned { get; set; }
+
     /// <summary>All nodes word it alike, so that a cluster's health names it once.</summary>
     public IEnumerable<NodeProblem> Problems =>
         Describe() is { } problem ? [new NodeProblem($"continuous backup: {problem}", BlocksReadiness: false) { IsOfArchive = true }] : [];
@@ -81,7 +84,7 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
         }
     }
 
-    private GroupId LeadingGroup =>
+    public GroupId LeadingGroup =>
         node.Options.Config.IsOn ? node.Options.Config.Group : node.Options.Groups.Select(group => group.Id).DefaultIfEmpty().Min();
 
     /// <summary>A node without replicas may share the others' settings, but the archiver does not know it.</summary>

@@ -37,6 +37,24 @@ public sealed class ActorFaultTests
     }
 
     [Fact]
+    public async Task The_other_nodes_keep_the_quorum_for_told_messages_if_their_stop_begins_first()
+    {
+        await using HostCluster cluster = await EntityCluster.New(Host.Akka).StartAsync();
+        IActorRef wallet = WalletOn(cluster, node: 1);
+        await wallet.Ask<long>(new Add(0), Eventually.Patience);
+        for (int count = 0; count < 10 * Messages; count++)
+        {
+            wallet.Tell(new Add(1));
+        }
+
+        await Task.WhenAll(cluster.StopAsync(2), cluster.StopAsync(3));
+        await cluster.StopAsync(1);
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(cluster.StartAsync));
+
+        Assert.Equal(10 * Messages, await cluster.EntitiesOf(1).Get<Wallet>("a").AskAsync(new Add(0)));
+    }
+
+    [Fact]
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Writes_reads_and_refusals_keep_their_order_while_the_other_nodes_are_killed_in_turn()
     {
