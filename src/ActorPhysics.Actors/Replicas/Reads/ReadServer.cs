@@ -126,6 +126,13 @@ internal sealed class ReadServer(ReplicaEngine engine, RequestIntake intake, Rep
             return;
         }
 
+        // A leadership transfer ends a lease before its time, and the read may have waited for the log to be applied.
+        if (!serve.AnswerBefore.IsNever && (engine.Role != LineRole.Leader || engine.Epoch != frontier.LeaderEpoch))
+        {
+            Refuse(read, Refusal.NoLease, detail: null);
+            return;
+        }
+
         // No lock ends while a backup pauses the log, and the backup itself waits for a read.
         if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0 && !PrefersLeader(read)
             && engine.BlockedReads.TryAdd(read, frontier, proof, serve.AnswerBefore, State.Queries.PassesLaterLocks(read.Query.Span)))
