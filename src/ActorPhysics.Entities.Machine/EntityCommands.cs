@@ -214,7 +214,7 @@ internal static class EntityCommands
         if (held is not null)
         {
             var late = new OutcomeIds(write.Context, cause: null, ids?.HeadStartMs ?? 0, ids?.FirstRun);
-            HeldAnswers.SendPage(write.Tables, write.Context, write.Key, held, outcome.Erases ? ErasedWork.Answered : 0, late);
+            HeldAnswers.SendPage(write.Tables, write.Context, write.Key, held, outcome.Erases ? ErasedAnswers.Answered : 0, late);
         }
     }
 
@@ -271,7 +271,7 @@ internal static class EntityCommands
         TimerRow? timer = outcome.Origin is { TimerToken: not 0 } firing ? TimerRows.FindAwaited(tables, entity, firing) : null;
         (ByteString? cause, ulong headStart, TimeRange? firstRun) = outcome.Origin switch
         {
-            _ when timer is not null => (EffectIds.OfFiring(entity, timer), HeadStart.OfFiring(tables, timer, write.Context), timer.FirstRun),
+            _ when timer is not null => (EffectIds.OfFiring(entity, timer), ShardHeadStarts.OfFiring(tables, timer, write.Context), timer.FirstRun),
             { Caller: 0 } origin => (EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs, origin.FirstRun),
             _ => default,
         };

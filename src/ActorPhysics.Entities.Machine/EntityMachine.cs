@@ -26,8 +26,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     private long _formerRevisions;
     private LogTime _timeOfQuery;
 
-    public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityVersions.Release07, store => new EntityMachine(store));
+    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.BuiltInOnStore(
+        EntityEnvelope.Name, EntityVersions.Release07, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store) { TestClock = testClock };
 
@@ -153,7 +153,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     {
         if (machineVersion >= EntityVersions.Release04)
         {
-            HeadStart.NoteRestore(Tables);
+            ShardHeadStarts.NoteRestore(Tables);
             Tables.Save();
         }
     }
@@ -162,7 +162,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     {
         if (former is >= EntityVersions.Release04 and < EntityVersions.Release06 && current >= EntityVersions.Release06)
         {
-            HeadStart.NoteUpgrade(Tables, now);
+            ShardHeadStarts.NoteUpgrade(Tables, now);
             Tables.Save();
         }
     }
@@ -202,9 +202,9 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public string? ValidateQuery(ReadOnlySpan<byte> query) => EntityRequests.TryRead(query, isQuery: true, out _) ? null : EntityRequests.Malformed;
 
-    public bool TryGetKey(ReadOnlySpan<byte> command, out ReadOnlySpan<byte> key) => EntityRequests.TryGetKey(command, out key);
+    public bool TryGetKey(ReadOnlySpan<byte> command, out ReadOnlySpan<byte> key) => EntityEnvelope.TryGetKey(command, out key);
 
-    public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => EntityRequests.TryGetKey(query, out key);
+    public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => EntityEnvelope.TryGetKey(query, out key);
 
     /// <summary>Under a quota, entities can still shrink, expire and be deleted, and a backlog is worked off.</summary>
     public bool MayGrow(ReadOnlySpan<byte> command) =>

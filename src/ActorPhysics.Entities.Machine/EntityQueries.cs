@@ -50,9 +50,9 @@ internal static class EntityQueries
     public static ScanPage Scan(EntityTables tables, Scan scan)
     {
         TypeRow? type = tables.FindType(scan.Prefix.Span);
-        var page = new ScanPage { HasAllStamps = StampRows.AreComplete(type), Stamps = { type?.Stamps ?? [] } };
+        var page = new ScanPage { HasAllStamps = IndexValues.AreStampsComplete(type), Stamps = { type?.Stamps ?? [] } };
         bool isIndexed = scan.Index.Length > 0;
-        if (isIndexed && type is { Entities: > 0 } && IndexRows.Find(type, scan.Index) is var index and not { BuildFrom.IsEmpty: true })
+        if (isIndexed && type is { Entities: > 0 } && IndexValues.FindIndex(type, scan.Index) is var index and not { BuildFrom.IsEmpty: true })
         {
             page.IsIndexIncomplete = true;
             page.DeclareAt = index is null ? Scan(tables, new Scan { Prefix = IndexRows.PrefixOf(type), Limit = 1 }).Rows[0].Key : ByteString.Empty;
@@ -71,7 +71,7 @@ internal static class EntityQueries
         byte[] from = scan.After.Span.SequenceCompareTo(scan.Prefix.Span) < 0 ? prefix : [.. table, .. scan.After.Span, 0];
         int bytes = 0;
         int deleted = 0;
-        for (StoreCursor cursor = tables.Store.Scan(from, EntityKeys.After(prefix)); !page.HasMore && cursor.MoveNext();)
+        for (StoreCursor cursor = tables.Store.Scan(from, KeyBounds.After(prefix)); !page.HasMore && cursor.MoveNext();)
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
             EntityRow row = isIndexed ? tables.RowOf(entity) : tables.Rows.ReadAt(cursor);

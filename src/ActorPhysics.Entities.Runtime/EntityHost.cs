@@ -67,7 +67,7 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
             return options;
         }
 
-        SpaceSetting? declared = options.Spaces.FirstOrDefault(space => space.Name == EntityRequests.Name);
+        SpaceSetting? declared = options.Spaces.FirstOrDefault(space => space.Name == EntityEnvelope.Name);
         Check(options, declared, types);
         _storage = new EntityStorage(isDeclared: declared is not null, hasFolder: (options.Store.Dir ?? storeFolder) is not null);
         if (declared is not null || options.Groups.FirstOrDefault(group => group.Id == options.Config.Group) is not { } config)
@@ -77,11 +77,11 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
 
         return options with
         {
-            RefusedSpace = _storage.Refusal is { } refusal ? (EntityRequests.Name, refusal) : null,
+            RefusedSpace = _storage.Refusal is { } refusal ? (EntityEnvelope.Name, refusal) : null,
             Spaces = options.Spaces.Add(new SpaceSetting
             {
-                Name = EntityRequests.Name,
-                Machine = EntityRequests.Name,
+                Name = EntityEnvelope.Name,
+                Machine = EntityEnvelope.Name,
                 Storage = _storage.Default,
                 Sharding = SpaceSharding.Hash,
                 Shards = InitialShards,
@@ -131,9 +131,9 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
                 + "name the members of every group, and set actorphysics.config.group = 1000");
         }
 
-        if (declared is { Machine: not EntityRequests.Name })
+        if (declared is { Machine: not EntityEnvelope.Name })
         {
-            throw new NodeStartException($"the space '{EntityRequests.Name}' holds the entities, so it needs machine = {EntityRequests.Name}");
+            throw new NodeStartException($"the space '{EntityEnvelope.Name}' holds the entities, so it needs machine = {EntityEnvelope.Name}");
         }
 
         if (services?.GetService<IServiceProviderIsService>() is { } registered

@@ -61,7 +61,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         EntityMarks marks = timer is null ? default : OfFiring(tables, entity, timer, now);
         if (batch.Exists(static each => each.IsDelivery || each.Call.Repair is not null))
         {
-            marks = marks with { Restores = RestoreHistory.Read(tables, entity, machineVersion, now) };
+            marks = marks with { Restores = ShardHeadStarts.ReadHistory(tables, entity, machineVersion, now) };
         }
 
         if (batch.TrueForAll(static each => each.Call is { Queued: null, Repair: null }))
@@ -101,7 +101,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
     public static EntityMarks OfFiring(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now) => new()
     {
         Firing = EffectIds.OfFiring(entity, timer),
-        HeadStartOfFiring = HeadStart.Of(tables, timer, now),
+        HeadStartOfFiring = ShardHeadStarts.Of(tables, timer, now),
         DueOfFiring = timer.Due,
         FiringRepeats = timer is not { PeriodMs: 0, Schedule: null },
         FirstRunOfFiring = timer.FirstRun,

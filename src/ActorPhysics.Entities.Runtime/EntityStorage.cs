@@ -26,7 +26,7 @@ internal sealed partial class EntityStorage(bool isDeclared, bool hasFolder)
     /// <exception cref="NodeStartException">The space does not exist, and only this node could create it.</exception>
     public void Announce(NodeCore node, ILogger logger)
     {
-        if (node.Origins.All.FirstOrDefault(origin => origin.Space == EntityRequests.Name) is { } shard)
+        if (node.Origins.All.FirstOrDefault(origin => origin.Space == EntityEnvelope.Name) is { } shard)
         {
             Log(node, logger, MachineName.Parse(shard.Machine).Storage);
             return;
@@ -46,7 +46,7 @@ internal sealed partial class EntityStorage(bool isDeclared, bool hasFolder)
 
         node.DeclaredSpaces.Seen = space =>
         {
-            if (space.Name == EntityRequests.Name)
+            if (space.Name == EntityEnvelope.Name)
             {
                 Log(node, logger, space.Storage);
             }

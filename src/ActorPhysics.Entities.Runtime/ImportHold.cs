@@ -45,7 +45,7 @@ internal static class ImportHold
     /// <summary>A client waits for a transaction, so the entities of the imports of earlier days are spared.</summary>
     public static bool DelaysTransactions(EntityTables tables, PausedQueues paused, ReadOnlySpan<byte> entity, LogTime now) =>
         ImportMarks.HoldMessages(paused) && PutBacksFeature.ImportedAt(tables, entity) is > 0 and var importedAt
-        && now.MillisecondsSince(new LogTime(importedAt)) < Receipts.KeyLifetimeMs;
+        && now.MillisecondsSince(new LogTime(importedAt)) < ReceiptRules.KeyLifetimeMs;
 
     private static bool WasImported(EntityTables tables, ReadOnlySpan<byte> entity) =>
         PutBacksFeature.Find(tables, entity) is { Count: > 0 } or { ImportedAt: > 0 };

@@ -19,13 +19,13 @@ internal static class LateMessages
         call.Queued is { Number: not 0 } queued && (queued.AfterErasure != 0 || queued.Number < erasure?.Clock);
 
     /// <summary>Whether an own message is of the time to which its entity was put back.</summary>
-    public static bool CountsAgain(EntityCall call, EntityMarks marks) => marks.IsPutBack && call.Queued.AfterErasure < ErasedWork.Unanswered;
+    public static bool CountsAgain(EntityCall call, EntityMarks marks) => marks.IsPutBack && call.Queued.AfterErasure < ErasedAnswers.Unanswered;
 
     /// <summary>A handler that finds no entity would drop or refund what the former cluster has booked.</summary>
     /// <exception cref="EntityException">The message must wait.</exception>
     public static void RequireSettled(EntityCall call, EntityMarks marks)
     {
-        if (marks.IsUnsettled && call.Queued is { AfterErasure: < ErasedWork.Unanswered } && (call.Queued.Number == 0 || IsOwn(call, marks.Erasure)))
+        if (marks.IsUnsettled && call.Queued is { AfterErasure: < ErasedAnswers.Unanswered } && (call.Queued.Number == 0 || IsOwn(call, marks.Erasure)))
         {
             throw new EntityException(
                 EntityFailure.SetAside, "A restore has erased the entity. This waits until you put it back, or drop its dead letter in '$erasures'.");
@@ -41,7 +41,7 @@ internal static class LateMessages
             return new Outcome { Reply = new CallReply { IsErased = true } };
         }
 
-        if (call.Queued.AfterErasure < ErasedWork.Unanswered)
+        if (call.Queued.AfterErasure < ErasedAnswers.Unanswered)
         {
             return null;
         }
@@ -66,7 +66,7 @@ internal static class LateMessages
         Reply = MayBeMissed(call, erasure, outcome, outlasts)
             ? new CallReply { Kind = ReplyKind.Refused, Reason = "It is from before an erasure, so its effect on the state was not kept." }
             : new CallReply { IsErased = true },
-        Sends = { outcome.Sends.Select(send => new Send(send) { AfterErasure = ErasedWork.Unanswered }) },
+        Sends = { outcome.Sends.Select(send => new Send(send) { AfterErasure = ErasedAnswers.Unanswered }) },
     };
 
     /// <summary>Another entity's message may be a payment, so it stays with its sender as a dead letter.</summary>
@@ -123,7 +123,7 @@ internal static class LateMessages
     /// <exception cref="RefusedException">The request has taken effect, so its answer becomes a dead letter.</exception>
     public static void RequireNoLostReply(Message late)
     {
-        if (Questions.IsLateAnswer(late) && !late.Answer.HasRefusal && !StepTags.DropsLateAnswer(late.StepTag))
+        if (AnswerNames.IsLateAnswer(late) && !late.Answer.HasRefusal && !StepTags.DropsLateAnswer(late.StepTag))
         {
             throw new RefusedException(
                 $"The request took effect after its time-out. Add a handler for {late.Name[..^1]}, TReply>, which may be empty.");

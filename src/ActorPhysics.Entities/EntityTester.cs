@@ -186,7 +186,7 @@ public sealed class EntityTester<TEntity, TState>
     private WaitEnds ReadWaitEnds()
     {
         var ends = new WaitEnds { Answers = { _arrived } };
-        if (_timers.TryGetValue(StepsFeature.DelayTimer, out TimerRow? delay))
+        if (_timers.TryGetValue(StepItems.DelayTimer, out TimerRow? delay))
         {
             ends.DelayDue = delay.Due;
         }

@@ -14,7 +14,7 @@ public sealed class ErasedClockTests
         var shard = new TestShard(EntityVersions.Release06);
         shard.Commit("t/a", new Outcome { Events = { Enumerable.Repeat(new Message { Name = "event" }, (2 * Step) + 100) } });
         int[] numbers = [1, Step, Step + 1, 2 * Step, (2 * Step) + 1, (2 * Step) + 100];
-        uint[] hashes = [.. numbers.Select(number => EventRows.HashOfClock(ReadFrom(number).Events[0].Clock))];
+        uint[] hashes = [.. numbers.Select(number => ErasedEvents.HashOfClock(ReadFrom(number).Events[0].Clock))];
 
         shard.Commit("t/a", new Outcome { Deleted = true, Erases = true });
 

@@ -252,7 +252,7 @@ public sealed partial class FeatureTests
     private void GiveRequestOfStep(string entity)
     {
         var call = new Send { Destination = "fees", Message = new Message { Name = "Fee" }, Subject = "secret-subject!" };
-        Commit(entity, new Outcome { Events = { new Message { Name = StepsFeature.EnteredEvent } }, Sends = { call } });
+        Commit(entity, new Outcome { Events = { new Message { Name = StepItems.EnteredEvent } }, Sends = { call } });
         _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Done());
         _shard.Plan();
     }

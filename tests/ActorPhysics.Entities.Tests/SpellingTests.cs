@@ -37,8 +37,8 @@ public sealed class SpellingTests
 
         byte[] state = Encoding.UTF8.GetBytes(stored);
         Assert.Contains("<я😀", stored, StringComparison.Ordinal);
-        Assert.Equal(Escaped("Яна").ToByteArray(), Assert.Single(IndexRows.ValuesIn(state, "author"u8)));
-        Assert.Equal(Escaped("<b>").ToByteArray(), Assert.Single(IndexRows.ValuesIn(state, "tags"u8)));
+        Assert.Equal(Escaped("Яна").ToByteArray(), Assert.Single(IndexValues.ValuesIn(state, "author"u8)));
+        Assert.Equal(Escaped("<b>").ToByteArray(), Assert.Single(IndexValues.ValuesIn(state, "tags"u8)));
     }
 
     [Fact]

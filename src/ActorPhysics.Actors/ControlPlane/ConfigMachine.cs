@@ -18,7 +18,11 @@ public sealed class ConfigMachine : IReplicatedStateMachine, IPayloadValidator, 
     /// <summary>The machine's name in settings: <c>config</c>.</summary>
     public const string Name = "config";
 
-    public static StateMachineDefinition Definition { get; } = new(Name, 1, () => new ConfigMachine()) { VerifiesSnapshots = false };
+    public static StateMachineDefinition Definition { get; } = new(Name, 1, () => new ConfigMachine())
+    {
+        VerifiesSnapshots = false,
+        IsBuiltIn = true,
+    };
 
     public ConfigState State { get; internal set; } = ConfigState.Empty;
 

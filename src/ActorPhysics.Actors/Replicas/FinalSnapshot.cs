@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;

@@ -1,7 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.Stores;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Serialization;
@@ -66,11 +64,10 @@ public sealed class StateMachineDefinition
     internal IReadOnlyList<string> DroppedMembers { get; private set; } = [];
 
     /// <summary>Whether it ships with ActorPhysics, so that no deployment of an application changes it.</summary>
-    internal bool IsBuiltIn
-    {
-        get => field || Array.Exists(StateMachineRegistry.BuiltIns, builtIn => ReferenceEquals(builtIn._create, _create));
-        init;
-    }
+    internal bool IsBuiltIn { get; init; }
+
+    /// <summary>Whether an application's machine may take its name, under which earlier releases stored it.</summary>
+    internal bool IsReplaceable { get; init; }
 
     /// <summary>Null unless the machine is built in, and has consumers. To a user's machine the same bytes could mean anything.</summary>
     internal IConsumedMachine? Consumed => IsBuiltIn ? _consumed.Value : null;
@@ -83,10 +80,10 @@ public sealed class StateMachineDefinition
     internal Func<StateStore, IReplicatedStateMachine>? CreateOnStore { get; init; }
 
     /// <summary>Where the states of this machine are; null if in memory.</summary>
-    internal NodeStore? Disk { get; private init; }
+    internal IStateHome? Home { get; private init; }
 
     /// <summary>What a replica records of its machine.</summary>
-    internal string NameWithStorage => new MachineName(Name, Disk is null ? StateStorage.Memory : StateStorage.Disk).ToString();
+    internal string NameWithStorage => new MachineName(Name, Home is null ? StateStorage.Memory : StateStorage.Disk).ToString();
 
     /// <summary>Defines a machine that keeps all its state in a <see cref="StateStore"/>, so that its groups may have <c>storage = disk</c>.</summary>
     /// <param name="create">
@@ -150,8 +147,26 @@ public sealed class StateMachineDefinition
         return string.Join(' ', warnings.OfType<string>()) is { Length: > 0 } all ? all : null;
     }
 
-    internal StateMachineDefinition WithVerification(bool isOn) =>
-        new(Name, Version, _create) { PayloadProblem = PayloadProblem, PayloadWarning = PayloadWarning, VerifiesSnapshots = isOn, FactoryToInspect = null, CreateOnStore = CreateOnStore };
+    /// <summary>As <see cref="OnStore"/>, for a built-in machine that came after the first release.</summary>
+    internal static StateMachineDefinition BuiltInOnStore(
+        string name, int version, Func<StateStore, IReplicatedStateMachine> create) =>
+        new(name, version, () => create(new StateStore()))
+        {
+            CreateOnStore = create,
+            VerifiesSnapshots = false,
+            IsBuiltIn = true,
+            IsReplaceable = true,
+        };
+
+    internal StateMachineDefinition WithVerification(bool isOn) => new(Name, Version, _create)
+    {
+        PayloadProblem = PayloadProblem,
+        PayloadWarning = PayloadWarning,
+        VerifiesSnapshots = isOn,
+        FactoryToInspect = null,
+        CreateOnStore = CreateOnStore,
+        IsBuiltIn = IsBuiltIn,
+    };
 
     /// <summary>Why the machine cannot keep its state on disk; null if it can.</summary>
     internal string? ObstacleToDisk()
@@ -165,8 +180,15 @@ public sealed class StateMachineDefinition
         return capture is IStoreCapture ? null : $"Capture of state machine '{Name}' does not return its store's capture, and state outside the store would be lost";
     }
 
-    internal StateMachineDefinition OnDisk(NodeStore disk) =>
-        new(Name, Version, _create) { PayloadProblem = PayloadProblem, PayloadWarning = PayloadWarning, VerifiesSnapshots = false, CreateOnStore = CreateOnStore, Disk = disk };
+    internal StateMachineDefinition OnDisk(IStateHome disk) => new(Name, Version, _create)
+    {
+        PayloadProblem = PayloadProblem,
+        PayloadWarning = PayloadWarning,
+        VerifiesSnapshots = false,
+        CreateOnStore = CreateOnStore,
+        IsBuiltIn = IsBuiltIn,
+        Home = disk,
+    };
 
     internal StateMachineDefinition Dropping(IReadOnlyList<string> members)
     {
@@ -174,16 +196,6 @@ public sealed class StateMachineDefinition
         copy.DroppedMembers = members;
         return copy;
     }
-
-    internal IReplicatedStateMachine? CreateOnDisk(GroupId group, Checkpoint? source = null) => Disk?.CreateMachine(this, group, source);
-
-    internal StateDatabase? DatabaseOf(IReplicatedStateMachine machine) => Disk?.DatabaseOf(machine);
-
-    /// <summary>A cheap copy of an instance on disk; null for one in memory.</summary>
-    internal IReplicatedStateMachine? ForkOnDisk(IReplicatedStateMachine machine) => DatabaseOf(machine) is { } database ? CreateOnStore!(database.Machine.Fork()) : null;
-
-    /// <summary>The host's snapshot store as a replica of this machine uses it.</summary>
-    internal ISnapshotStore SnapshotsIn(ISnapshotStore store) => Disk is null ? store : new CheckpointStore(Disk, store);
 
     private string? TypeProblem(SnapshotVerifier verifier) =>
         (PayloadProblem ?? verifier.Problem) is { } problem ? $"State machine '{Name}' would lose data: {problem}" : null;

@@ -1,6 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
-using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Serialization;
@@ -13,15 +11,6 @@ public sealed class StateMachineRegistry
 {
     private readonly SortedDictionary<string, StateMachineDefinition> _byName = new(StringComparer.Ordinal);
 
-    // Programs that are older than these machines may use their names for their own.
-    private static readonly StateMachineDefinition[] Replaceable = [StreamMachine.Definition, EscrowMachine.Definition, .. FindEntityMachine()];
-
-    internal static StateMachineDefinition[] BuiltIns { get; } =
-        [KvMachine.Definition, RegisterMachine.Definition, .. Replaceable, ControlPlane.ConfigMachine.Definition];
-
-    /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, <c>stream</c>, <c>escrow</c>, <c>entities</c>, and that of the config group.</summary>
-    public static StateMachineRegistry WithBuiltIns() => BuiltIns.Aggregate(new StateMachineRegistry(), static (registry, definition) => registry.Add(definition));
-
     /// <summary>In ordinal order.</summary>
     public IReadOnlyCollection<string> Names => _byName.Keys;
 
@@ -31,7 +20,7 @@ public sealed class StateMachineRegistry
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public StateMachineRegistry Add(StateMachineDefinition definition)
     {
-        if (_byName.GetValueOrDefault(definition.Name) is { } taken && Replaceable.Contains(taken))
+        if (_byName.GetValueOrDefault(definition.Name) is { IsReplaceable: true })
         {
             _byName.Remove(definition.Name);
         }
@@ -101,11 +90,6 @@ public sealed class StateMachineRegistry
         _byName[name] = Find(name, keys: null, out string? complaint)?.WithVerification(isOn) ?? throw new ArgumentException(complaint, nameof(name));
         return this;
     }
-
-    /// <summary>Its package lies above this one, and every host brings it.</summary>
-    private static StateMachineDefinition[] FindEntityMachine() =>
-        Type.GetType("ActorPhysics.Entities.Machine.EntityMachine, ActorPhysics.Entities.Machine")?.GetProperty("Definition")?.GetValue(null)
-            is StateMachineDefinition definition ? [definition] : [];
 
     private static ICommandCodec<T> ForReplies<T>(ICommandCodec<T> codec) =>
         codec is JsonCommandCodec<T> own ? new JsonCommandCodec<T>(own.Json.ForReplies()) : codec;

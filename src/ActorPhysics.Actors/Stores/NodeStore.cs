@@ -8,7 +8,7 @@ namespace ActorPhysics.Actors.Stores;
 /// <summary>The folder and the memory that a node's replicas with <c>storage = disk</c> share (docs/design/disk-storage.md). Callable from any thread.</summary>
 /// <param name="folder">Created when the first such replica starts.</param>
 /// <param name="memoryBytes">Half is for the engine, and half for the log entries that replicas keep.</param>
-internal sealed class NodeStore(string folder, long memoryBytes, StorePorts ports) : IDisposable
+internal sealed class NodeStore(string folder, long memoryBytes, StorePorts ports) : IStateHome, IDisposable
 {
     private const long MinLogBytes = 256 * 1024;
 

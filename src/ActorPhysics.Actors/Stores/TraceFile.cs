@@ -8,7 +8,7 @@ namespace ActorPhysics.Actors.Stores;
 /// A file of fixed size whose writes outlive the process, but not the machine. A write may block as long as the disk does. Thread-safe.
 /// See docs/design/crashes.md.
 /// </summary>
-internal sealed class TraceFile : IDisposable
+internal sealed class TraceFile : ITraceFile, IDisposable
 {
     // Other file systems may need free space to overwrite a block, as XFS does once a copy shares it. Without any, a
     // store into a mapping would end the process with SIGBUS.

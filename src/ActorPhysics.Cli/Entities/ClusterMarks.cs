@@ -23,7 +23,7 @@ internal static class ClusterMarks
     public static async Task<HashSet<ulong>> ReadAsync(ActorPhysicsClient client, CancellationToken cancellation)
     {
         var session = new CausalSession();
-        var space = new SpaceClient(client.WithSession(session), EntityRequests.Name) { ScansWaitOutOverload = true };
+        var space = new SpaceClient(client.WithSession(session), EntityEnvelope.Name) { ScansWaitOutOverload = true };
         byte[] query = EntityRequests.Encode(new EntityRequest { Feed = new StreamRequest { ReadClock = true } });
         await space.ReadShardsAsync(KeyRange.All, query, ReadLevel.Strong, client.Options.RequestTimeout, cancellation);
         return [.. session.Token.Frontiers.Select(static each => (ulong)each.Lineage)];

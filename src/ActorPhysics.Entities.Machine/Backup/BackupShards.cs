@@ -38,7 +38,7 @@ internal sealed class BackupShards(
             using Stream section = backup.Open(group.Id);
 
             // The manifest does not name the machines of shards.
-            if (BackupState.PeekMachine(section) == EntityRequests.Name)
+            if (BackupState.PeekMachine(section) == EntityEnvelope.Name)
             {
                 hasShards = true;
                 Load(section, Read);
@@ -47,7 +47,7 @@ internal sealed class BackupShards(
 
         if (!hasShards)
         {
-            throw new ArgumentException($"The backup '{backup.Name}' does not hold the space '{EntityRequests.Name}'.");
+            throw new ArgumentException($"The backup '{backup.Name}' does not hold the space '{EntityEnvelope.Name}'.");
         }
     }
 
@@ -66,7 +66,7 @@ internal sealed class BackupShards(
 
     /// <summary>The key's owner, and the other party of that shard's split or merge. Null if the owner is not known.</summary>
     private static GroupId[]? ShardsOf(ByteString key, ConfigState config) =>
-        config.Spaces.GetValueOrDefault(EntityRequests.Name)?.Map.Find(key.Span).Group is not { } owner ? null
+        config.Spaces.GetValueOrDefault(EntityEnvelope.Name)?.Map.Find(key.Span).Group is not { } owner ? null
         : config.HandoffOf(owner) is { } handoff ? [handoff.Giver, handoff.Taker]
         : [owner];
 

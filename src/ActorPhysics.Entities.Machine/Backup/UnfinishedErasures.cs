@@ -133,7 +133,7 @@ internal static class UnfinishedErasures
             Queue = OwedQueues.Erasures,
             Call = new EntityCall { Key = about, Message = new Message { Name = Request } },
             Since = erasure.Time,
-            AfterErasure = ErasedWork.Unanswered,
+            AfterErasure = ErasedAnswers.Unanswered,
         };
         byte[] key = OwedKeys.Dead(item.Id.Span, erasure.Key.Span);
         DeadLetters.Remove(tables, key);

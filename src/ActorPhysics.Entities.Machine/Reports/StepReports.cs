@@ -16,23 +16,23 @@ internal static class StepReports
     public static void AddTo(TypeReport report, EntityTables tables, ReadReport query)
     {
         ReadOnlySpan<byte> prefix = query.Prefix.Span;
-        if (tables.FindType(prefix) is not { } type || IndexRows.Find(type, ByStep) is not { } index)
+        if (tables.FindType(prefix) is not { } type || IndexValues.FindIndex(type, ByStep) is not { } index)
         {
             return;
         }
 
-        report.IsIncomplete = !index.BuildFrom.IsEmpty || IndexRows.Find(type, ByOverdue) is not { BuildFrom.IsEmpty: true };
-        for (byte[] from = SortKeys.AnyValue; report.Steps.Count < TypeReports.MaxRows && CountFirst(tables, prefix, from) is { } step;)
+        report.IsIncomplete = !index.BuildFrom.IsEmpty || IndexValues.FindIndex(type, ByOverdue) is not { BuildFrom.IsEmpty: true };
+        for (byte[] from = SortKeys.AnyValue; report.Steps.Count < ReportLimits.MaxRows && CountFirst(tables, prefix, from) is { } step;)
         {
             report.Steps.Add(step);
-            from = EntityKeys.After(KeyOf(step.Step));
+            from = KeyBounds.After(KeyOf(step.Step));
         }
 
         byte[] now = SortKeys.OfTicks(DateTimeOffset.FromUnixTimeMilliseconds((long)query.Now).UtcTicks);
         StoreCursor row = query.Step.Length > 0
             ? InStep(tables, prefix, query.Step)
             : OrderedRows.Between(tables, ByOverdue, prefix, SortKeys.AnyValue, now);
-        while ((report.HasMoreProcesses = row.MoveNext()) && report.Processes.Count < TypeReports.MaxRows)
+        while ((report.HasMoreProcesses = row.MoveNext()) && report.Processes.Count < ReportLimits.MaxRows)
         {
             report.Processes.Add(Describe(tables, EntityKeys.EntityOf(row.Key)));
         }
@@ -41,7 +41,7 @@ internal static class StepReports
     private static byte[] KeyOf(string step) => SortKeys.OfText(Encoding.UTF8.GetBytes(step));
 
     private static StoreCursor InStep(EntityTables tables, ReadOnlySpan<byte> prefix, string step) =>
-        OrderedRows.Between(tables, ByStep, prefix, KeyOf(step), EntityKeys.After(KeyOf(step)));
+        OrderedRows.Between(tables, ByStep, prefix, KeyOf(step), KeyBounds.After(KeyOf(step)));
 
     /// <summary>Counts the first step from a position on. Null if there is none.</summary>
     private static StepCount? CountFirst(EntityTables tables, ReadOnlySpan<byte> prefix, byte[] from)

@@ -7,8 +7,6 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Finds a type's paused entities, and its failing work. It reads a bounded number of rows, and says if there are more.</summary>
 internal static class TypeReports
 {
-    public const int MaxRows = 100;
-
     private const int MaxRead = 2000;
     private const int MaxBytesRead = 4 * 1024 * 1024;
 
@@ -26,8 +24,8 @@ internal static class TypeReports
         AddFailures(report, query, Describe(tables, OwedListing.ReadLetters(tables)));
         AddFailures(report, query, Describe(tables, PeriodRecords.Read(tables, query.Prefix, query.Id)));
         byte[] prefix = SteeringFeature.KeyOf(query.Prefix.Span);
-        StoreCursor paused = tables.Store.Scan(prefix, EntityKeys.After(prefix));
-        while ((report.HasMorePaused = paused.MoveNext()) && report.Paused.Count < MaxRows)
+        StoreCursor paused = tables.Store.Scan(prefix, KeyBounds.After(prefix));
+        while ((report.HasMorePaused = paused.MoveNext()) && report.Paused.Count < ReportLimits.MaxRows)
         {
             report.Paused.Add(ByteString.CopyFrom(EntityKeys.EntityOf(paused.Key)));
         }
@@ -46,7 +44,7 @@ internal static class TypeReports
         int bytesRead = 0;
         foreach ((FailureRow row, int bytes) in candidates)
         {
-            if (report.Failures.Count == MaxRows || read++ == MaxRead || bytesRead >= MaxBytesRead)
+            if (report.Failures.Count == ReportLimits.MaxRows || read++ == MaxRead || bytesRead >= MaxBytesRead)
             {
                 report.MayHaveMoreFailures = true;
                 return;

@@ -91,9 +91,6 @@ internal static class EntityKeys
         return [.. Join([(byte)EntityTable.Indexes, (byte)(scope >> 8), (byte)scope], member, value), .. entity];
     }
 
-    /// <summary>A bound above all keys that continue the prefix with UTF-8, which has no byte 0xFF.</summary>
-    public static byte[] After(ReadOnlySpan<byte> prefix) => [.. prefix, byte.MaxValue];
-
     public static ulong TimeOf(ReadOnlySpan<byte> key) => BinaryPrimitives.ReadUInt64BigEndian(key[1..]);
 
     public static ulong GroupOf(ReadOnlySpan<byte> feedKey) => BinaryPrimitives.ReadUInt64BigEndian(feedKey[TimedBytes..]);

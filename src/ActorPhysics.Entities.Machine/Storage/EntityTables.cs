@@ -132,7 +132,7 @@ internal sealed class EntityTables
     /// </summary>
     public void SkipLongLag()
     {
-        const ulong LifetimeAtDoubleSpeedMs = 2 * Receipts.KeyLifetimeMs;
+        const ulong LifetimeAtDoubleSpeedMs = 2 * ReceiptRules.KeyLifetimeMs;
         if (Catalog.HorizonSkip is { } skip && Horizon >= skip.From)
         {
             Horizon = Math.Max(Horizon, skip.To);

@@ -18,7 +18,7 @@ internal sealed class OutboxWorkFeature : Feature
         [Table.BesideState(EntityTable.AwaitedAnswers, afterDeletion: Remains.RowsWithoutData, afterErasure: Remains.RowsWithoutData)];
 
     public static byte[] AwaitedAnswer(ByteString entity, ulong token) =>
-        EntityKeys.Owned(EntityTable.AwaitedAnswers, entity.Span, StreamKeys.Number((long)token));
+        EntityKeys.Owned(EntityTable.AwaitedAnswers, entity.Span, SortableNumber.Bytes((long)token));
 
     /// <summary>Turns the first answer of another system into a message to the entity that asked.</summary>
     public static Verdict Answer(EntityTables tables, in ApplyContext context, ByteString key, EntityCall answer)

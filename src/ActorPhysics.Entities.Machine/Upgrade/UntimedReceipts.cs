@@ -13,7 +13,7 @@ internal static class UntimedReceipts
 {
     /// <summary>Whether the time is before this shard's upgrade, or so soon after it that another shard may not have had its own.</summary>
     public static bool IsNearUpgrade(EntityTables tables, ulong time) =>
-        tables.Catalog.KeysUpgrade is { Time: > 0 and var upgradedAt } && time <= upgradedAt + Receipts.KeyLifetimeMs;
+        tables.Catalog.KeysUpgrade is { Time: > 0 and var upgradedAt } && time <= upgradedAt + ReceiptRules.KeyLifetimeMs;
 
     /// <summary>Call for each request that a handler makes. The sender's line had not made it, although its cause may be older.</summary>
     public static void NoteSend(EntityTables tables, ReadOnlySpan<byte> sender, OwedItem item)

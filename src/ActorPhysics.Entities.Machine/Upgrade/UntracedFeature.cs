@@ -14,7 +14,7 @@ internal sealed class UntracedFeature : Feature
 {
     private const int RowsPerPage = 512;
 
-    private static readonly byte[] Results = [(byte)EntityTable.Receipts, .. TransactionResults.Prefix];
+    private static readonly byte[] Results = [(byte)EntityTable.Receipts, .. ReceiptRules.TransactionPrefix];
     private static readonly byte[][] Prefixes = [[(byte)EntityTable.Followers], [(byte)EntityTable.Lanes], [(byte)EntityTable.DeadLetters], Results];
 
     public override Table[] Tables => [];
@@ -29,7 +29,7 @@ internal sealed class UntracedFeature : Feature
         int bytes = 0;
         foreach (byte[] prefix in Prefixes.SkipWhile(prefix => !from.IsEmpty && !from.Span.StartsWith(prefix)).SkipLast(haveResultsExpired ? 1 : 0))
         {
-            StoreCursor row = tables.Store.Scan(from.Span.StartsWith(prefix) ? from.Span : prefix, EntityKeys.After(prefix));
+            StoreCursor row = tables.Store.Scan(from.Span.StartsWith(prefix) ? from.Span : prefix, KeyBounds.After(prefix));
             while (!page.HasResults && row.MoveNext())
             {
                 if (++rows > RowsPerPage || bytes >= EntityQueries.PageBytes)
@@ -83,8 +83,8 @@ internal sealed class UntracedFeature : Feature
     private static bool IsUnlinked(ReadOnlySpan<byte> key, Receipt receipt, ulong traced)
     {
         ReadOnlySpan<byte> entity = EntityKeys.EntityOf(key);
-        bool isShared = key.SequenceEqual(EntityKeys.Owned(EntityTable.Receipts, entity, entity[TransactionResults.Prefix.Length..]));
+        bool isShared = key.SequenceEqual(EntityKeys.Owned(EntityTable.Receipts, entity, entity[ReceiptRules.TransactionPrefix.Length..]));
         bool isUnmarked = receipt.Reply is { Kind: ReplyKind.Done, Reason: "" } or { Kind: ReplyKind.Refused, Json.IsEmpty: true };
-        return isShared && isUnmarked && receipt.Clock < traced && !receipt.Reply.IsErased && TransactionResults.HasData(receipt.Reply);
+        return isShared && isUnmarked && receipt.Clock < traced && !receipt.Reply.IsErased && ReceiptRules.HasData(receipt.Reply);
     }
 }

@@ -59,7 +59,9 @@ internal sealed class AttemptRunner : ITimerTarget
     public void Add(Attempt attempt, Scheduler scheduler)
     {
         _open.Add(attempt.Record!.Id, new OpenAttempt(attempt, scheduler));
-        attempt.Call = new RunningCall(_client, attempt.Item, checkpoint => SaveCheckpointAsync(attempt, checkpoint), fault =>
+        byte[] lane = OwedKeys.Lane(attempt.Item.Call.Key.Span, attempt.Item);
+        Func<ByteString, Task> save = checkpoint => SaveCheckpointAsync(attempt, checkpoint);
+        attempt.Call = new RunningCall(_client, attempt.Item, lane, save, fault =>
             _posted.Add(() => _node.Failures.Report($"Cancelling a call to '{attempt.Item.Queue}'", fault.GetType().Name, fault.Message, fault)));
     }
 

@@ -40,7 +40,7 @@ internal sealed record CallsView(
     {
         List<ulong> numbers = [];
         byte[] lanes = EntityKeys.Owned(EntityTable.Lanes, key.Span, []);
-        for (StoreCursor row = tables.Store.Scan(lanes, EntityKeys.After(lanes)); numbers.Count < MaxSearchedLanes && row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(lanes, KeyBounds.After(lanes)); numbers.Count < MaxSearchedLanes && row.MoveNext();)
         {
             numbers.Add(LaneRow.Parser.ParseFrom(row.Value).Head.Number);
         }

@@ -21,7 +21,7 @@ internal sealed class LocalReader(EntityRuntime runtime, EntityCaller caller) : 
     public ReadPredictor? PredictorOf(EntityCall call)
     {
         if (call is not { Repair: null, MustRecord: false, WantsCertificate: false, Origin.Receipt.IsEmpty: true }
-            || EntityRequests.IsInternal(call.Key.Span) || !runtime.Names.Check().IsCompletedSuccessfully)
+            || EntityEnvelope.IsInternal(call.Key.Span) || !runtime.Names.Check().IsCompletedSuccessfully)
         {
             return null;
         }

@@ -73,7 +73,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     public LogTime BeganAt { get; } = view.Time;
 
     /// <inheritdoc cref="HeadStart"/>
-    public ulong HeadStartMs { get; } = HeadStart.Of(view.Tables, row.Head, view.Time);
+    public ulong HeadStartMs { get; } = ShardHeadStarts.Of(view.Tables, row.Head, view.Time);
 
     /// <inheritdoc cref="LostReceipts.FirstTimeOf"/>
     public ulong FirstSentAt { get; } = LostReceipts.FirstTimeOf(view.Tables, EntityKeys.EntityOf(lane.Span), row.Head, view.Time);

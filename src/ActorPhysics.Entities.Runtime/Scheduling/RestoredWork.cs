@@ -18,12 +18,12 @@ internal static class RestoredWork
     public static bool MustWait(ShardView view, Attempt firing, TimerRow timer)
     {
         // The skipped periods go by the log's time, which is that of the backup until the leader has logged another.
-        if (timer is not { PeriodMs: 0, Schedule: null } && HeadStart.AwaitsTime(view.Tables))
+        if (timer is not { PeriodMs: 0, Schedule: null } && ShardHeadStarts.AwaitsTime(view.Tables))
         {
             return true;
         }
 
-        return timer.Name == StepsFeature.DelayTimer
+        return timer.Name == StepItems.DelayTimer
             && RepeatedWaits.HoldsBack(view.Tables, firing.Owner, timer, view.ServingSince, view.Time, view.Paused.Contains);
     }
 }

@@ -78,7 +78,7 @@ internal sealed class RunPlanner
 
     /// <summary>A job's message to itself must keep its turn behind the job's batch.</summary>
     private static bool MayShareRequest(ShardView view, Attempt message) =>
-        message.Item is { UnsentSince: 0, Call: { Origin: null } call } && !EntityRequests.IsInternal(call.Key.Span)
+        message.Item is { UnsentSince: 0, Call: { Origin: null } call } && !EntityEnvelope.IsInternal(call.Key.Span)
         && !JobMessages.IsHold(call.Message) && !JobMessages.IsContinuation(call.Message) && !RestoredWork.MustWait(view, message);
 
     /// <summary>Whether a question could miss its deadline, or lose to its step's other waits, if its reply waited for followers.</summary>

@@ -121,7 +121,7 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
             return;
         }
 
-        if (IndexRows.Find(stored, StateStamp.IndexName) is null)
+        if (IndexValues.FindIndex(stored, StateStamp.IndexName) is null)
         {
             // A commit without outcomes has the shard index its stamps.
             var any = new Scan { Prefix = type.Prefix, Limit = 1 };
@@ -131,7 +131,7 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
                 runtime.TellShard(group, CommandKind.User, EntityRequests.Encode(empty), static _ => { });
             }
         }
-        else if (StampRows.AreComplete(stored))
+        else if (IndexValues.AreStampsComplete(stored))
         {
             foreach (StampRow outdated in type.Schema.OutdatedIn(stored).Where(row => !IsPaused(group, type, row)))
             {

@@ -196,7 +196,7 @@ internal sealed class OwedWorkSurvey
     private bool IsOnlyPostponed(EntityTables tables, LaneRow lane) =>
         lane.Head is { Attempts: 0, LastFailure: "" } && lane.Head.Call.NotBefore <= _handlerTimeMs && lane.Rank != EntityRequests.MaxTime
         && !(StepsFeature.IsAnswer(lane.Head) && FollowsOtherWait(StepsFeature.Read(tables, lane.Head.Call.Key), lane.Head))
-        && !(StepsFeature.IsAnswer(lane.Head) && StepItems.HasWonFanOut(tables, lane.Head.Call.Key));
+        && !(StepsFeature.IsAnswer(lane.Head) && StepLinks.HasWonFanOut(tables, lane.Head.Call.Key));
 
     private bool FollowsOtherWait(WaitEnds ends, OwedItem answer) => ends.HasCheckSetAt
         || (ends.HasDelayDue && ends.DelayDue <= _logTime.UnixMilliseconds)

@@ -12,7 +12,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>Prepares the shards of a test host for a clock that jumps.</summary>
 internal static class TestShards
 {
-    public const string Space = EntityRequests.Name;
+    public const string Space = EntityEnvelope.Name;
 
     private const int MaxKeysTried = 4096;
 

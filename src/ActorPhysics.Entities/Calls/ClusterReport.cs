@@ -24,7 +24,7 @@ internal static class ClusterReport
     /// <summary>The processes and the failures that have waited longest come first, and missed periods last.</summary>
     public static TypeReport Join(ReadReport query, TypeReport[] shards)
     {
-        const int Most = TypeReports.MaxRows;
+        const int Most = ReportLimits.MaxRows;
         ProcessRow[] processes = [.. shards.SelectMany(each => each.Processes).OrderBy(row => query.Step.Length > 0 ? row.Since : row.OverdueAt)];
         FailureRow[] failures =
         [

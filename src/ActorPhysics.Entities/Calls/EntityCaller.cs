@@ -33,7 +33,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     public ActorPhysicsClient Client => client;
 
-    public SpaceClient Space { get; } = new(client, EntityRequests.Name) { ScansWaitOutOverload = true };
+    public SpaceClient Space { get; } = new(client, EntityEnvelope.Name) { ScansWaitOutOverload = true };
 
     public TransactionClient Transactions { get; } = client.TransactionsBy(new ClientTransactionCarrier(client, isPatient: true));
 
@@ -210,7 +210,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Asks one of the shards' nodes what its build expects of stored states.</summary>
     public async Task<Schemas> ReadSchemasAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        ByteString anyKey = ByteString.CopyFromUtf8(EntityRequests.Name);
+        ByteString anyKey = ByteString.CopyFromUtf8(EntityEnvelope.Name);
         Reply<ReadOnlyMemory<byte>> own = await Submit(RequestKind.EntitySchemas, anyKey, new Schemas(), timeout, cancellation).ConfigureAwait(false);
         return Schemas.Parser.ParseFrom(own.Result.Span);
     }
@@ -226,7 +226,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Tells one of the shards' nodes how this client's consumers get on.</summary>
     public async Task ReportAsync(ReadActivity report)
     {
-        ByteString anyKey = ByteString.CopyFromUtf8(EntityRequests.Name);
+        ByteString anyKey = ByteString.CopyFromUtf8(EntityEnvelope.Name);
         await Submit(RequestKind.EntityActivity, anyKey, report, client.Options.RequestTimeout, CancellationToken.None).ConfigureAwait(false);
     }
 

@@ -27,7 +27,7 @@ internal sealed record EntityCounts(string Type, long Entities, long Timers, lon
 
     public static EntityCounts[] Sum(IEnumerable<ReadOnlyMemory<byte>> answers, params IEnumerable<TypeSchema> schemas) =>
     [
-        .. answers.SelectMany(answer => Catalog.Parser.ParseFrom(answer.Span).Rows).Where(row => !EntityRequests.IsInternal(row.Name.Span))
+        .. answers.SelectMany(answer => Catalog.Parser.ParseFrom(answer.Span).Rows).Where(row => !EntityEnvelope.IsInternal(row.Name.Span))
             .GroupBy(row => row.Name.ToStringUtf8(), StringComparer.Ordinal)
             .Select(type => new EntityCounts(type.Key, type.Sum(row => row.Entities), type.Sum(row => row.Timers), type.Sum(row => row.FiredTimers))
             {

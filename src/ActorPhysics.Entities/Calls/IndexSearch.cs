@@ -76,7 +76,7 @@ internal sealed class IndexSearch(StateIndex index, object value)
         if (isSample && scans.Count > 0)
         {
             // These have the member under another name, or get its initial value.
-            scans.Add((new Scan(byValue) { Value = ByteString.CopyFrom(IndexRows.Absent), Limit = EntityRequests.MaxPageRows }, false));
+            scans.Add((new Scan(byValue) { Value = ByteString.CopyFrom(IndexValues.Absent), Limit = EntityRequests.MaxPageRows }, false));
             if (index.EncodeCompactly(value) is { } compact)
             {
                 scans.Add((new Scan(byValue) { Value = ByteString.CopyFrom(compact) }, false));

@@ -3,7 +3,7 @@ using ActorPhysics.Actors.Stores;
 namespace ActorPhysics.Entities.Crashes;
 
 /// <summary>Shows in the file which work one thread runs. That thread creates it, and writes its record. The watcher writes its note.</summary>
-internal sealed class ThreadSlot(TraceFile file, int number)
+internal sealed class ThreadSlot(ITraceFile file, int number)
 {
     private readonly byte[] _record = new byte[SlotFormat.SlotBytes - SlotFormat.NoteBytes];
 

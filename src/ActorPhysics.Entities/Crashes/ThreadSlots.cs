@@ -7,11 +7,11 @@ namespace ActorPhysics.Entities.Crashes;
 /// <summary>Gives each thread that runs the application's code a slot in the file, for as long as it lives. Thread-safe.</summary>
 internal sealed class ThreadSlots
 {
-    private readonly TraceFile _file;
+    private readonly ITraceFile _file;
     private readonly Lock _gate = new();
     private readonly ThreadLocal<ThreadSlot?> _own;
 
-    public ThreadSlots(TraceFile file)
+    public ThreadSlots(ITraceFile file)
     {
         _file = file;
         _own = new ThreadLocal<ThreadSlot?>(Claim);

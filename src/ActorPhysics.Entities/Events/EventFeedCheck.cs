@@ -74,9 +74,9 @@ internal sealed class EventFeedCheck(FeedSource source, ByteString type) : Entit
             return false;
         }
 
-        uint? erased = EventRows.ErasedClockIn(row, anchor.Number)
+        uint? erased = ErasedEvents.ErasedClockIn(row, anchor.Number)
             ?? await ReadErasedClockAsync(mark.Stream, anchor.Number, cancellation).ConfigureAwait(false);
-        return erased is null || erased == EventRows.HashOfClock(anchor.Clock);
+        return erased is null || erased == ErasedEvents.HashOfClock(anchor.Clock);
     }
 
     private async Task<uint?> ReadErasedClockAsync(ByteString key, long number, CancellationToken cancellation)

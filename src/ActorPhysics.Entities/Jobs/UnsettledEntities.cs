@@ -21,7 +21,7 @@ internal sealed class UnsettledEntities(EntityCaller caller, EntityType type)
         var query = new ReadUnsettled
         {
             From = after == "" ? type.Prefix : KeyAfter(after),
-            End = batch.Last is null ? ByteString.CopyFrom(EntityKeys.After(type.Prefix.ToByteArray())) : KeyAfter(batch.Last),
+            End = batch.Last is null ? ByteString.CopyFrom(KeyBounds.After(type.Prefix.ToByteArray())) : KeyAfter(batch.Last),
         };
         SortedSet<ByteString> keys = await ReadAsync(query, limit).ConfigureAwait(false);
         keys.UnionWith(batch.Ids.Select(id => type.KeyOf(id)));

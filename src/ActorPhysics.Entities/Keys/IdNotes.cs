@@ -30,7 +30,7 @@ internal static class IdNotes
         }
 
         EntityRow first = await caller.LoadAsync(key, entities.Timeout, CancellationToken.None).ConfigureAwait(false);
-        if (nowMs - long.Parse(first.State.Span, CultureInfo.InvariantCulture) > (long)Receipts.KeyLifetimeMs)
+        if (nowMs - long.Parse(first.State.Span, CultureInfo.InvariantCulture) > (long)ReceiptRules.KeyLifetimeMs)
         {
             throw new EntityException(
                 EntityFailure.KeyReused, "The Idempotency-Key has created something over 24 hours ago.");

@@ -98,7 +98,7 @@ internal sealed class KeyedTransaction<T>(
 
     public async Task<CallReply?> FirstReplyAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        ByteString key = TransactionResults.KeyOf(_slot);
+        ByteString key = ReceiptRules.KeyOfTransaction(_slot);
         _isSlotTaken = await entities.Caller.ReadReceiptAsync(key, _slot, timeout, cancellation)
             .ConfigureAwait(false) is not null;
         return _isSlotTaken ? Outcomes.KeyReused : null;
@@ -106,7 +106,7 @@ internal sealed class KeyedTransaction<T>(
 
     public async Task<bool> LooksUnusedAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        var query = new EntityRequest { Key = TransactionResults.KeyOf(_slot), Receipt = _slot };
+        var query = new EntityRequest { Key = ReceiptRules.KeyOfTransaction(_slot), Receipt = _slot };
         return entities.Caller.Local is { } local
             && await local.TryPeekAsync(query, timeout, cancellation).ConfigureAwait(false) is [];
     }
@@ -131,13 +131,13 @@ internal sealed class KeyedTransaction<T>(
             };
             outcome.Origin.Fingerprint = use.ToByteString();
             outcome.Reply = ReplyOf(attempt.Journal, failure);
-            if (TransactionResults.HasData(outcome.Reply))
+            if (ReceiptRules.HasData(outcome.Reply))
             {
                 EntityCopy.LinkTo(seen, new ResultLink { Shared = _slot, IsInShared = true }, entities.Caller.Runtime);
             }
         }
 
-        ByteString key = TransactionResults.KeyOf(_slot);
+        ByteString key = ReceiptRules.KeyOfTransaction(_slot);
         var request = new EntityRequest { Key = key, Commit = new Commit { Outcomes = { outcome } } };
         return TransactionStep.Do(entities.Caller.Space, key.Memory, EntityRequests.Encode(request));
     }
@@ -153,7 +153,7 @@ internal sealed class KeyedTransaction<T>(
     }
 
     private static Exception WithoutJournal(KeyUse earlier) => earlier.IsRefused
-        ? new RefusedException(Receipts.ErasedRefusal)
+        ? new RefusedException(ReceiptRules.ErasedRefusal)
         : new EntityException(
             EntityFailure.KeyReused,
             "An earlier run under this key has committed a transaction. It cannot be repeated, because its replies "

@@ -24,7 +24,7 @@ internal sealed class StepLog(EntityCaller caller, string name)
     {
         var origin = new Origin { Receipt = NextSlot, Fingerprint = use.ToByteString() };
         var commit = new Commit { Outcomes = { new Outcome { Origin = origin, Reply = new CallReply() } } };
-        var request = new EntityRequest { Key = TransactionResults.KeyOf(origin.Receipt), Commit = commit };
+        var request = new EntityRequest { Key = ReceiptRules.KeyOfTransaction(origin.Receipt), Commit = commit };
         Reply<ReadOnlyMemory<byte>> verdict =
             await caller.AskShardAsync(request, limits.Timeout, limits.Cancellation).ConfigureAwait(false);
         if (verdict.Result.Span is not [(byte)Verdict.Done])
@@ -39,7 +39,7 @@ internal sealed class StepLog(EntityCaller caller, string name)
     /// <summary>Yields the steps that other runs have added since the last read or write.</summary>
     public async IAsyncEnumerable<StoredStep> ReadOnAsync(StepLimits limits)
     {
-        while (await ReadAsync(TransactionResults.KeyOf(NextSlot), NextSlot, limits).ConfigureAwait(false)
+        while (await ReadAsync(ReceiptRules.KeyOfTransaction(NextSlot), NextSlot, limits).ConfigureAwait(false)
             is { } receipt)
         {
             Advance();

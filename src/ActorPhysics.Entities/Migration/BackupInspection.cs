@@ -86,7 +86,7 @@ internal sealed class BackupInspection(EntityTypes types)
 
     private void CheckState(ByteString key, ByteString state)
     {
-        if (!state.IsEmpty && !EntityRequests.IsInternal(key.Span))
+        if (!state.IsEmpty && !EntityEnvelope.IsInternal(key.Span))
         {
             States++;
             Check(key, "state", state, type => type.Rewrite(type.IdOf(key), state, mayKeepNested: false));

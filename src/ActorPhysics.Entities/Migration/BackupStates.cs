@@ -46,7 +46,7 @@ internal sealed class BackupStates
     {
         _prefix = prefix;
         _first = EntityKeys.Row(prefix.Span);
-        _end = isWholeKey ? [.. _first, 0] : EntityKeys.After(_first);
+        _end = isWholeKey ? [.. _first, 0] : KeyBounds.After(_first);
         _onEntity = onEntity;
     }
 

@@ -54,5 +54,5 @@ internal static class Meanings
 
     /// <summary>Until a shard has indexed its stamps, all its states count.</summary>
     public static long CountOutdated(this TypeSchema schema, TypeRow type) =>
-        schema.Meanings.Count == 0 || StampRows.AreComplete(type) ? schema.OutdatedIn(type).Sum(row => row.States) : type.Entities;
+        schema.Meanings.Count == 0 || IndexValues.AreStampsComplete(type) ? schema.OutdatedIn(type).Sum(row => row.States) : type.Entities;
 }

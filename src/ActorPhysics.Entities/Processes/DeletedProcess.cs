@@ -27,7 +27,7 @@ internal static class DeletedProcess
         {
             Reply<ReadOnlyMemory<byte>> reply = await entities.Caller.AskShardAsync(query, entities.Timeout, cancellation).ConfigureAwait(false);
             HistoryPage page = HistoryPage.Parser.ParseFrom(reply.Result.Span);
-            bool hasBegun = page.Events.Any(static row => row.Event.Name is StepsFeature.EnteredEvent or "");
+            bool hasBegun = page.Events.Any(static row => row.Event.Name is StepItems.EnteredEvent or "");
             if (hasBegun || !page.HasMore)
             {
                 return hasBegun;

@@ -9,11 +9,11 @@ namespace ActorPhysics.Entities.Processes;
 /// <param name="lengthMs">For how long the former cluster may have gone on after that step.</param>
 internal sealed class RepeatedStep(Outcome outcome, KeyDoubt doubt, ulong lengthMs)
 {
-    private readonly HashSet<object> _certain = new([.. Sends.In(outcome), .. outcome.Timers], ReferenceEqualityComparer.Instance);
+    private readonly HashSet<object> _certain = new([.. SendLabels.In(outcome), .. outcome.Timers], ReferenceEqualityComparer.Instance);
 
     public void MarkLaterWork()
     {
-        foreach (Send send in Sends.In(outcome).Where(send => !send.HasCancel && !_certain.Contains(send)))
+        foreach (Send send in SendLabels.In(outcome).Where(send => !send.HasCancel && !_certain.Contains(send)))
         {
             KeyDoubts.Mark(send, doubt, lengthMs);
         }

@@ -129,7 +129,7 @@ internal sealed class StepCauses
 
     /// <summary>A request that is made again has its first tag, so the answer to either time ends the wait. Null for new work of a client.</summary>
     public ulong? TagOf(Send request, int place) =>
-        _cause is null ? null : XxHash64.HashToUInt64(EffectIds.Derive(_cause, $"{Sends.LabelOf(request)}\0{State.StepCount}", place).Span) | 1;
+        _cause is null ? null : XxHash64.HashToUInt64(EffectIds.Derive(_cause, $"{SendLabels.LabelOf(request)}\0{State.StepCount}", place).Span) | 1;
 
     /// <summary>Stores the cause of the present wait. Call after the last change of the waits.</summary>
     public void Finish()

@@ -11,13 +11,13 @@ namespace ActorPhysics.Entities.Processes;
 /// <summary>Takes a process through the steps that follow from one message. See docs/design/processes.md.</summary>
 internal sealed class StepRunner(ProcessType type, HandlerContext context, Message message)
 {
-    public const string DelayTimer = StepsFeature.DelayTimer;
-    public const string CheckTimer = StepsFeature.CheckTimer;
+    public const string DelayTimer = StepItems.DelayTimer;
+    public const string CheckTimer = StepItems.CheckTimer;
 
     /// <summary>The key of the step's name in the <see cref="Exception.Data"/> of what it has thrown.</summary>
     public const string FailedStepKey = "ActorPhysics.Step";
 
-    private const int MaxStepsInRow = StepsFeature.MaxStepsInRow;
+    private const int MaxStepsInRow = StepItems.MaxStepsInRow;
     private static readonly TimeSpan Grace = TimeSpan.FromHours(1);
 
     // A handler may replace the state with an object that does not know the step.

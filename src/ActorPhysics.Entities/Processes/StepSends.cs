@@ -44,7 +44,7 @@ internal sealed class StepSends(HandlerContext context)
     {
         foreach (Send send in _sends)
         {
-            send.AfterErasure = areErased ? ErasedWork.Answered : 0;
+            send.AfterErasure = areErased ? ErasedAnswers.Answered : 0;
             context.Outcome.Sends.Add(send);
         }
 

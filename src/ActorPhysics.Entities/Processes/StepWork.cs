@@ -288,7 +288,7 @@ internal sealed class StepWork(HandlerContext context)
     {
         if (await deleted.Main.ReadAsync(StepItems.AnswersPrefix).AnyAsync().ConfigureAwait(true))
         {
-            IEnumerable<ByteString> taken = deleted.Main.Removals.Where(HeldAnswers.IsOne).Select(static item => item.Key);
+            IEnumerable<ByteString> taken = deleted.Main.Removals.Where(StepItems.IsHeldAnswer).Select(static item => item.Key);
             context.Outcome.ReleasesAnswers = new AnswerRelease { Taken = { taken } };
         }
     }

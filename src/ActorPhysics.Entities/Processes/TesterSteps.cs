@@ -53,7 +53,7 @@ internal sealed class TesterSteps
         message.StepTag = asked?.Message.StepTag ?? 0;
         return message;
 
-        bool IsAnswered(Message request) => (request.Name == message.Name || Questions.AnswerName(request.Name) == message.Name)
+        bool IsAnswered(Message request) => (request.Name == message.Name || AnswerNames.AnswerName(request.Name) == message.Name)
             && ServiceRequests.ToMessage("", ServiceRequests.Read(typeof(TRequest), request.Json.Memory)).Json == message.Json;
     }
 
@@ -74,7 +74,7 @@ internal sealed class TesterSteps
     {
         if (outcome is { ReleasesAnswers: { } release, Erases: false })
         {
-            IEnumerable<Item> held = before.Of(StepItems.Main).Where(HeldAnswers.IsOne).ExceptBy(release.Taken, static item => item.Key);
+            IEnumerable<Item> held = before.Of(StepItems.Main).Where(StepItems.IsHeldAnswer).ExceptBy(release.Taken, static item => item.Key);
             _own.AddRange(held.Select(static item => StepMap.Decode(item, Send.Parser).Message));
         }
     }

@@ -38,7 +38,7 @@ internal sealed class ProgressReporter(EntityCaller caller, RunningCall call, Pr
         var reporter = new ProgressReporter(caller, call, new ProgressSource
         {
             Run = (uint)caller.Runtime.NextId() | 1,
-            Lane = ByteString.CopyFrom(OwedKeys.Lane(item.Call.Key.Span, item)),
+            Lane = ByteString.CopyFrom(call.Lane),
             Number = item.Number,
             Destination = item.Queue,
             Name = StepTags.IsGivenName(item.Name) ? item.Name : "",

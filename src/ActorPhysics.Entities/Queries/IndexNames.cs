@@ -16,7 +16,7 @@ internal static class IndexNames
 {
     /// <summary>For people.</summary>
     public static string Describe(string index) =>
-        OrderedRows.IsOrdered(index) ? $"({string.Join(", ", SortKeys.MembersOf(index).Select(each => each.Member))})" : index;
+        SortKeys.IsOrdered(index) ? $"({string.Join(", ", SortKeys.MembersOf(index).Select(each => each.Member))})" : index;
 
     /// <summary>Returns what it has dropped, for people.</summary>
     public static async Task<string[]> DropUndeclaredAsync(EntityCaller caller, EntityType type, TimeSpan timeout, CancellationToken cancellation)

@@ -92,7 +92,7 @@ internal sealed class IndexRanges(
 
         List<byte[]> keys = [];
         List<ByteString> unknown = [];
-        var rest = new PositionRange { From = ByteString.CopyFrom(prefix), To = ByteString.CopyFrom(EntityKeys.After(prefix)) };
+        var rest = new PositionRange { From = ByteString.CopyFrom(prefix), To = ByteString.CopyFrom(KeyBounds.After(prefix)) };
         while (await ReadFirstAsync(rest).ConfigureAwait(false) is { } first)
         {
             var stored = EqualValue.In(first.State, wanted.Member);
@@ -105,7 +105,7 @@ internal sealed class IndexRanges(
                 unknown.Add(first.State);
             }
 
-            rest.From = ByteString.CopyFrom(EntityKeys.After([.. prefix, .. stored.Key]));
+            rest.From = ByteString.CopyFrom(KeyBounds.After([.. prefix, .. stored.Key]));
         }
 
         keys.AddRange(

@@ -225,7 +225,7 @@ internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSp
             return false;
         }
 
-        row.Position = ByteString.CopyFrom(OrderedRows.PositionOf(key, row.Key.Span, plan.Range.IsDescending));
+        row.Position = ByteString.CopyFrom(SortKeys.PositionOf(key, row.Key.Span, plan.Range.IsDescending));
         return plan.Matches(row.Position, state);
     }
 

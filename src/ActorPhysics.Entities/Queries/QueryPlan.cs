@@ -85,7 +85,7 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
     }
 
     /// <summary>The plan for a position and what precedes it.</summary>
-    public QueryPlan Through(ByteString position) => this with { Range = Before(Range, ByteString.CopyFrom(EntityKeys.After(position.Span))) };
+    public QueryPlan Through(ByteString position) => this with { Range = Before(Range, ByteString.CopyFrom(KeyBounds.After(position.Span))) };
 
     /// <summary>The plan for what follows a position.</summary>
     public QueryPlan After(ByteString position) => this with
@@ -137,7 +137,7 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
         EntityScan.KeyOrder.Compare(range.From, position) <= 0 && EntityScan.KeyOrder.Compare(position, range.To) < 0;
 
     private static PositionRange RestOf(PositionRange range, ByteString position) =>
-        new(range) { From = Later(range.From, ByteString.CopyFrom(EntityKeys.After(position.Span))) };
+        new(range) { From = Later(range.From, ByteString.CopyFrom(KeyBounds.After(position.Span))) };
 
     private static PositionRange Before(PositionRange range, ByteString end) => Later(range.To, end) == end ? range : new(range) { To = end };
 
@@ -156,7 +156,7 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
     {
         // As in C#, null is neither below nor above anything.
         byte[] start = Directed(bounds is [] ? prefix : [.. prefix, .. SortKeys.AnyValue]);
-        byte[] end = bounds is [] ? EntityKeys.After(start) : SuccessorOf(start);
+        byte[] end = bounds is [] ? KeyBounds.After(start) : SuccessorOf(start);
         PositionRange range = RangeOf(start, end, isDescending);
         foreach (Condition bound in bounds.Where(each => each.Comparison != Comparison.NotEqual))
         {
@@ -173,7 +173,7 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
             bool isInclusive = bound.Comparison is Comparison.LessOrEqual or Comparison.GreaterOrEqual;
             bool isLower = bound.Comparison is Comparison.Greater or Comparison.GreaterOrEqual;
             bool isStart = isLower != isDescending;
-            var edge = ByteString.CopyFrom(isInclusive == isStart ? at : EntityKeys.After(at));
+            var edge = ByteString.CopyFrom(isInclusive == isStart ? at : KeyBounds.After(at));
             if (key.AsSpan().SequenceEqual(SortKeys.Null))
             {
                 range.To = ByteString.Empty;

@@ -92,7 +92,7 @@ internal static class UniqueValues
     }
 
     public static TransactionStep StepOf(ByteString key, Commit commit) =>
-        TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
+        TransactionStep.Do(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
 
     /// <param name="locks">As they were at some time before this call.</param>
     private static async Task<UniqueClaim[]> SearchAsync(

@@ -106,7 +106,7 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
         ulong[] times =
         [
             .. Calendar.TimesAfter(Times, (ulong)Math.Max(0, doneBefore.ToUnixTimeMilliseconds()))
-                .TakeWhile(time => time < present).Take(PeriodRecords.MaxLetters),
+                .TakeWhile(time => time < present).Take(PeriodLimits.MaxLetters),
         ];
         if (times is [])
         {

@@ -8,7 +8,9 @@ namespace ActorPhysics.Entities.Services;
 /// <param name="item">As it was before the attempt.</param>
 /// <param name="saveCheckpoint">Ends once the checkpoint is committed.</param>
 /// <param name="report">Takes what a callback of a token throws.</param>
-internal sealed class RunningCall(EntityClient entities, OwedItem item, Func<ByteString, Task> saveCheckpoint, Action<Exception> report)
+/// <param name="lane">The key under which its shard queues the item.</param>
+internal sealed class RunningCall(
+    EntityClient entities, OwedItem item, byte[] lane, Func<ByteString, Task> saveCheckpoint, Action<Exception> report)
     : IRunningCall
 {
     private volatile bool _isCancelled;
@@ -18,6 +20,8 @@ internal sealed class RunningCall(EntityClient entities, OwedItem item, Func<Byt
     public EntityClient Entities => entities;
 
     public OwedItem Item => item;
+
+    public byte[] Lane => lane;
 
     public CancellationToken Aborted => Abortion.Token;
 

@@ -41,7 +41,7 @@ internal sealed class EntityCopy(ByteString key)
     public Dictionary<string, ByteString>? Claimed { get; set; }
 
     private bool IsChangedAndNotErased =>
-        !EntityRequests.IsInternal(key.Span) && Commit!.Outcomes.Count > 0 && !Commit.Outcomes.Any(each => each.Erases);
+        !EntityEnvelope.IsInternal(key.Span) && Commit!.Outcomes.Count > 0 && !Commit.Outcomes.Any(each => each.Erases);
 
     public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
     {
@@ -109,7 +109,7 @@ internal sealed class EntityCopy(ByteString key)
             foreach (Outcome erasure in copy.Commit!.Outcomes.Where(static each => each.Erases))
             {
                 // A restore repeats the other erasures by itself. One key too many tells the shard that the list is cut.
-                IEnumerable<EntityCopy> others = seen.Where(static each => each.IsChangedAndNotErased).Take(Tombstones.MaxOthers + 1);
+                IEnumerable<EntityCopy> others = seen.Where(static each => each.IsChangedAndNotErased).Take(ReceiptRules.MaxChangedTogether + 1);
                 erasure.ChangedTogether.Add(others.Append(copy).Select(static each => each.Key));
             }
         }
@@ -123,9 +123,9 @@ internal sealed class EntityCopy(ByteString key)
     {
         foreach (EntityCopy copy in seen)
         {
-            if (!EntityRequests.IsInternal(copy.Key.Span))
+            if (!EntityEnvelope.IsInternal(copy.Key.Span))
             {
-                copy.Commit!.Outcomes.Insert(0, TransactionResults.OutcomeOf(link, runtime.NextId()));
+                copy.Commit!.Outcomes.Insert(0, ReceiptRules.OutcomeOf(link, runtime.NextId()));
             }
         }
     }
@@ -157,13 +157,13 @@ internal sealed class EntityCopy(ByteString key)
         }
 
         Commit.Version = runtime.NextId() | 1;
-        return TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = Commit }));
+        return TransactionStep.Do(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = Commit }));
     }
 
     public static TransactionStep ExpectVersion(ByteString key, ulong version)
     {
         var check = new EntityRequest { Key = key, Check = new Commit { ExpectedVersion = version } };
-        return TransactionStep.Expect(EntityRequests.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
+        return TransactionStep.Expect(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
     }
 
     /// <summary>The transaction's own time limit ends its body, and so this wait.</summary>

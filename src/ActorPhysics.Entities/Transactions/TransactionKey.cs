@@ -77,7 +77,7 @@ internal sealed partial class TransactionKey : ITransactionKey
             return false;
         }
 
-        ByteString key = TransactionResults.KeyOf(_shared.Receipt);
+        ByteString key = ReceiptRules.KeyOfTransaction(_shared.Receipt);
         ByteString[] names = _tenantsReceipt is null ? [_shared.Receipt] : [_shared.Receipt, _tenantsReceipt];
         IEnumerable<Task<byte[]?>> peeks =
             names.Select(name => local.TryPeekAsync(new EntityRequest { Key = key, Receipt = name }, timeout, cancellation).AsTask());
@@ -99,7 +99,7 @@ internal sealed partial class TransactionKey : ITransactionKey
     /// <summary>A failure leaves the key free.</summary>
     private TransactionStep ToStep(CallReply reply, EntityCopy[] seen)
     {
-        if (TransactionResults.HasData(reply))
+        if (ReceiptRules.HasData(reply))
         {
             LinkTo(seen);
         }
@@ -120,7 +120,7 @@ internal sealed partial class TransactionKey : ITransactionKey
             }
         }
 
-        ByteString key = TransactionResults.KeyOf(_shared.Receipt);
+        ByteString key = ReceiptRules.KeyOfTransaction(_shared.Receipt);
         return TransactionStep.Do(_caller.Space, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
     }
 
@@ -131,7 +131,7 @@ internal sealed partial class TransactionKey : ITransactionKey
     private static async Task<(Receipt? Own, Receipt? Shared)> ReadAsync(
         EntityCaller caller, ByteString shared, ByteString? own, TimeSpan timeout, CancellationToken cancellation)
     {
-        Task<Receipt?> ReadOneAsync(ByteString name) => caller.ReadReceiptAsync(TransactionResults.KeyOf(shared), name, timeout, cancellation);
+        Task<Receipt?> ReadOneAsync(ByteString name) => caller.ReadReceiptAsync(ReceiptRules.KeyOfTransaction(shared), name, timeout, cancellation);
         if (own is null)
         {
             return (null, await ReadOneAsync(shared).ConfigureAwait(false));

@@ -57,13 +57,13 @@ internal static class Calendar
     public static MissedPeriods Count(Schedule schedule, ulong after, ulong through)
     {
         var missed = new MissedPeriods();
-        foreach (ulong time in TimesAfter(schedule, after).TakeWhile(time => time <= through).Take(PeriodRecords.MaxCounted))
+        foreach (ulong time in TimesAfter(schedule, after).TakeWhile(time => time <= through).Take(PeriodLimits.MaxCounted))
         {
             missed.First = missed.Count++ == 0 ? time : missed.First;
             missed.Last = time;
         }
 
-        if (missed.Count == PeriodRecords.MaxCounted)
+        if (missed.Count == PeriodLimits.MaxCounted)
         {
             missed.Last = (ulong)FindLast(schedule, DateTimeOffset.FromUnixTimeMilliseconds((long)through)).ToUnixTimeMilliseconds();
         }

@@ -81,14 +81,14 @@ internal static class ClockDoubts
     {
         Dictionary<Identity, Work> work = [];
         Dictionary<Identity, int> counts = [];
-        foreach (Send send in Sends.In(outcome).Where(IsRequest))
+        foreach (Send send in SendLabels.In(outcome).Where(IsRequest))
         {
-            Add(Sends.LabelOf(send), send, () => KeyDoubts.Mark(send, KeyDoubt.Order));
+            Add(SendLabels.LabelOf(send), send, () => KeyDoubts.Mark(send, KeyDoubt.Order));
         }
 
         foreach ((Item item, Send send) in FanOut.RequestsStoredBy(outcome))
         {
-            Add($"stored {Sends.LabelOf(send)}", send, () => MarkStored(item, send));
+            Add($"stored {SendLabels.LabelOf(send)}", send, () => MarkStored(item, send));
         }
 
         foreach (TimerRow timer in outcome.Timers.Where(static timer => timer.Message is not null && !TimerDoubt.IsOfRuntime(timer.Name)))

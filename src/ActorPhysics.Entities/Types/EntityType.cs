@@ -150,7 +150,7 @@ internal sealed class EntityType
 
     /// <summary>Whether it is a late answer that no handler takes, in this attempt or any later one.</summary>
     public bool Ignores(Message message) =>
-        (Questions.IsLateAnswer(message) || (StepTags.IsLate(message.StepTag) && StepTags.NeedsNoHandler(message)))
+        (AnswerNames.IsLateAnswer(message) || (StepTags.IsLate(message.StepTag) && StepTags.NeedsNoHandler(message)))
         && FindHandler(message.Name) is null;
 
     public Handler HandlerNamed(string name) => FindHandler(name) ?? throw NoHandler(name);

@@ -36,7 +36,7 @@ internal sealed class Handler
         {
             _ when generic == typeof(Answer<,>) => AnswerName(request),
             _ when generic == typeof(Answers<,>) => AnswersName(request),
-            _ when generic == typeof(LateAnswer<,>) => Questions.LateAnswerName(TypeShape.NameOf(request)),
+            _ when generic == typeof(LateAnswer<,>) => AnswerNames.LateAnswerName(TypeShape.NameOf(request)),
             _ => TypeShape.NameOf(message),
         };
         (Type? reply, _await) = Unwrap(method.ReturnType);
@@ -102,7 +102,7 @@ internal sealed class Handler
     /// <summary>Null if it returns nothing.</summary>
     public ValueCodec? Reply { get; }
 
-    public static string AnswerName(Type request) => Questions.AnswerName(TypeShape.NameOf(request));
+    public static string AnswerName(Type request) => AnswerNames.AnswerName(TypeShape.NameOf(request));
 
     public static string AnswersName(Type request) => $"Answers<{TypeShape.NameOf(request)}>";
 

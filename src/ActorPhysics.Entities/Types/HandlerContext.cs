@@ -194,7 +194,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         // A plain message to itself is how programs without EraseAndKeep go on with an anonymous state.
         foreach (Send send in Outcome.Sends.Where(send => send.Entity != type.KeyOf(id) || send.Questions.Count > 0))
         {
-            send.AfterErasure = ErasedWork.Answered;
+            send.AfterErasure = ErasedAnswers.Answered;
         }
     }
 
@@ -203,7 +203,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Erase(cancelsCalls);
         foreach (Send send in Outcome.Sends)
         {
-            send.AfterErasure = ErasedWork.Answered;
+            send.AfterErasure = ErasedAnswers.Answered;
         }
 
         Outcome.ClearDeleted();

@@ -21,7 +21,7 @@ internal static partial class KeyDoubts
 
         if (source.MayRepeat || RepeatedWork.HasDoubt(outcome))
         {
-            MarkKeysByOrder(source.MayRepeat ? Sends.In(outcome) : Sends.In(outcome).Where(static send => send.HeadStartMs != 0));
+            MarkKeysByOrder(source.MayRepeat ? SendLabels.In(outcome) : SendLabels.In(outcome).Where(static send => send.HeadStartMs != 0));
         }
 
         bool raisesDoubt = RepeatedWork.HasDoubt(outcome) && HeadStartsOf(outcome).Any(static each => HeadStart.DoubtOf(each) != KeyDoubt.None);
@@ -40,12 +40,12 @@ internal static partial class KeyDoubts
         timer.HeadStartMs = HeadStart.Combine(timer.HeadStartMs, HeadStart.InDoubt(doubt, lengthMs));
 
     private static IEnumerable<ulong> HeadStartsOf(Outcome outcome) =>
-        Sends.In(outcome).Select(static send => send.HeadStartMs).Concat(outcome.Timers.Select(static timer => timer.HeadStartMs));
+        SendLabels.In(outcome).Select(static send => send.HeadStartMs).Concat(outcome.Timers.Select(static timer => timer.HeadStartMs));
 
     /// <summary>A subject was part of the key only if the former cluster did the work after its own upgrade.</summary>
     private static void RemoveSubjects(Outcome outcome)
     {
-        foreach (Send send in Sends.In(outcome).Where(static send => send.Subject != ""))
+        foreach (Send send in SendLabels.In(outcome).Where(static send => send.Subject != ""))
         {
             send.Subject = "";
             Mark(send, KeyDoubt.Release);
@@ -56,7 +56,7 @@ internal static partial class KeyDoubts
     private static void MarkKeysByOrder(IEnumerable<Send> repeated)
     {
         IEnumerable<Send> ambiguous = repeated.Where(IsRequestWithoutSubject)
-            .GroupBy(static send => (send.Cause, Sends.LabelOf(send)))
+            .GroupBy(static send => (send.Cause, SendLabels.LabelOf(send)))
             .Where(static alike => alike.DistinctBy(static send => send.Message.Json).Skip(1).Any())
             .SelectMany(static alike => alike);
         foreach (Send send in ambiguous)

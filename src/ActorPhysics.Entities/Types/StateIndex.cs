@@ -99,7 +99,7 @@ internal sealed class StateIndex : IndexedMember
     /// <summary>The value as the index holds it for a large state whose writer did not know the index; null if that is no other.</summary>
     public byte[]? EncodeCompactly(object value) =>
         value is string or char && ByteString.CopyFromUtf8(JsonOf(value)) is var json && JsonEscapes.Compact(json) is var compact && compact != json
-            ? IndexRows.ValueOf(compact.Span)
+            ? IndexValues.ValueOf(compact.Span)
             : null;
 
     public bool Matches(object state, byte[] wanted) => WriteFrom(state) is { } json && Contains(ValuesIn(json), wanted);
@@ -120,20 +120,20 @@ internal sealed class StateIndex : IndexedMember
 
     /// <summary>Whether an unreadable state plainly has another value.</summary>
     public bool ShowsOtherValue(ReadOnlySpan<byte> stored, byte[] wanted) =>
-        IsPlainIn(stored) && !Contains(IndexRows.ValuesIn(stored, Encoding.UTF8.GetBytes(StoredName)), wanted);
+        IsPlainIn(stored) && !Contains(IndexValues.ValuesIn(stored, Encoding.UTF8.GetBytes(StoredName)), wanted);
 
     /// <summary>Whether the state's writer had all names of this build's enum, and beside them only those that these states have.</summary>
     public bool HasOnlyGained(ByteString state, IEnumerable<ByteString> withUnknownNames)
     {
         byte[] member = Encoding.UTF8.GetBytes(StoredName);
-        IEnumerable<string> added = withUnknownNames.SelectMany(each => IndexRows.ValuesIn(each.Span, member)).Select(Convert.ToHexString);
+        IEnumerable<string> added = withUnknownNames.SelectMany(each => IndexValues.ValuesIn(each.Span, member)).Select(Convert.ToHexString);
         return new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(state.Span)) }.Has(Meanings.HashOf(DescribeNames(ListNames().Concat(added))));
     }
 
     private static bool Contains(List<byte[]> values, byte[] wanted) => values.Exists(each => each.AsSpan().SequenceEqual(wanted));
 
     /// <summary>What the shard would index for a member with this JSON.</summary>
-    private static List<byte[]> ValuesIn(string json) => IndexRows.ValuesIn(Encoding.UTF8.GetBytes($"{{\"member\":{json}}}"), "member"u8);
+    private static List<byte[]> ValuesIn(string json) => IndexValues.ValuesIn(Encoding.UTF8.GetBytes($"{{\"member\":{json}}}"), "member"u8);
 
     /// <summary>The shard orders what it finds in the JSON, so that must be the value itself.</summary>
     private SortKind FindSortKind()

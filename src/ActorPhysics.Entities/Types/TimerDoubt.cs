@@ -39,7 +39,7 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
 
         outcome.MadeUpThrough = MadeUpThrough;
         outcome.AddsSkipped = AddsSkipped;
-        foreach (Send send in Sends.In(outcome).Where(IsOfFiring))
+        foreach (Send send in SendLabels.In(outcome).Where(IsOfFiring))
         {
             KeyDoubts.Mark(send, KeyDoubt.Order, LengthMs);
             outcome.SkipsPeriods = true;

@@ -69,7 +69,7 @@ internal sealed class ClusterPoll
 
     public ClusterView View { get; }
 
-    public bool HasEntities => View.Groups.Any(group => group.Space == EntityRequests.Name);
+    public bool HasEntities => View.Groups.Any(group => group.Space == EntityEnvelope.Name);
 
     /// <summary>Null without entities, and if the config group did not answer.</summary>
     public EntityShards? Shards { get; set; }

@@ -10,11 +10,11 @@ namespace ActorPhysics.Http.Dashboard;
 internal sealed record Viewer(AccessPolicy? Roles, string? EntitiesWithheld)
 {
     /// <summary>Covers the counts and rates of entity types.</summary>
-    public string? FiguresRefusal => Roles?.Require(AccessRole.Read, EntityRequests.Name);
+    public string? FiguresRefusal => Roles?.Require(AccessRole.Read, EntityEnvelope.Name);
 
     /// <summary>Covers ids, states, timers, owed work and events.</summary>
     public string? EntitiesRefusal => FiguresRefusal ?? EntitiesWithheld;
 
     /// <summary>Covers what <c>actorphysics outbox</c> shows of the entities' shards.</summary>
-    public string? OutboxRefusal => Roles?.Require(AccessRole.Admin, EntityRequests.Name);
+    public string? OutboxRefusal => Roles?.Require(AccessRole.Admin, EntityEnvelope.Name);
 }

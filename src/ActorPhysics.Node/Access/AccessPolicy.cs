@@ -109,7 +109,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
 
         // A group that is not hosted here may have any machine.
         IConsumedMachine? consumed = group is null
-            ? StateMachineRegistry.BuiltIns.Select(each => each.Consumed).FirstOrDefault(each => each is not null)
+            ? BuiltInMachines.All.Select(each => each.Consumed).FirstOrDefault(each => each is not null)
             : machine?.Consumed;
         if (consumed is null || !IsConsumerCommand(command, consumed))
         {

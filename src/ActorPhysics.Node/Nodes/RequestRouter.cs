@@ -108,7 +108,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     private void Run(Requester requester, in ClientRequest request, RequestToken token)
     {
         if (request.Kind == RequestKind.Read && node.ClientPressure.CountsReadsOf(requester.Id, node.Loop.Now)
-            && ReadOperation.TryRead(request.Operation, out ReadOperation read) && EntityRequests.IsLoad(read.Query))
+            && ReadOperation.TryRead(request.Operation, out ReadOperation read) && EntityEnvelope.IsLoad(read.Query))
         {
             node.ClientPressure.OnAnswer(TimeSpan.Zero, node.Loop.Now);
         }

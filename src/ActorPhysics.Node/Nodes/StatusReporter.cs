@@ -130,7 +130,7 @@ internal sealed class StatusReporter(NodeCore node)
     }
 
     private IEnumerable<NodeProblem> Stalls(Requester? requester) => node.Ports.UsesEntities?.Invoke() == true && node.Entities is { } entities
-        ? entities.FindStalls(showsData: requester?.Access?.Require(AccessRole.Read, EntityRequests.Name) is null)
+        ? entities.FindStalls(showsData: requester?.Access?.Require(AccessRole.Read, EntityEnvelope.Name) is null)
         : [];
 
     private GroupStatus WithoutReplica(GroupOrigin origin) => node.Replicas.LeftOutOf(origin) is var (replica, reason)

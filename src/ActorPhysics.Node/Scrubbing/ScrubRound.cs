@@ -26,7 +26,7 @@ internal sealed class ScrubRound(NodeCore node, Dictionary<GroupId, object?> cle
 
     public bool HasLeftReplicas { get; private set; }
 
-    public static bool HoldsEntities(GroupOrigin group) => MachineName.Parse(group.Machine).Name == EntityRequests.Name;
+    public static bool HoldsEntities(GroupOrigin group) => MachineName.Parse(group.Machine).Name == EntityEnvelope.Name;
 
     /// <summary>Returns whether the round has ended.</summary>
     /// <param name="keepsDamagedFor">How long the operator may have the files that a repair has set aside.</param>

@@ -86,7 +86,7 @@ internal sealed class Scrubber(NodeCore node) : ITimerTarget
 
     public void Start()
     {
-        if (node.Options.Spaces.Any(space => space.Machine == EntityRequests.Name) || node.Origins.All.Any(ScrubRound.HoldsEntities))
+        if (node.Options.Spaces.Any(space => space.Machine == EntityEnvelope.Name) || node.Origins.All.Any(ScrubRound.HoldsEntities))
         {
             WakeIn(IdlePause);
         }

@@ -72,7 +72,7 @@ internal sealed class GroupCheck(GroupId group, LogSummary[] logs, StoredState[]
 
     /// <summary>The digest covers the bytes of results. A harmless deployment changes those of a user's machine, on each replica from another entry on.</summary>
     private static bool Differ(StoredState a, StoredState b) => a.At.Position != b.At.Position
-        || (a.Digest is { } left && b.Digest is { } right && left != right && Array.Exists(StateMachineRegistry.BuiltIns, builtIn => builtIn.Name == a.Machine));
+        || (a.Digest is { } left && b.Digest is { } right && left != right && Array.Exists(BuiltInMachines.All, builtIn => builtIn.Name == a.Machine));
 
     private Coordinate CoordinateOf(LogIndex index, LeaderEpoch? epoch = null) => new(
         group,

@@ -176,8 +176,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     /// <summary>What the config group is asked to create.</summary>
     internal SpaceSettings SpaceSettings => new()
     {
-        Name = Entities is null ? SpaceName : EntityRequests.Name,
-        Specification = Entities is null ? "kv" : EntityRequests.Name,
+        Name = Entities is null ? SpaceName : EntityEnvelope.Name,
+        Specification = Entities is null ? "kv" : EntityEnvelope.Name,
         Storage = Plan.Storage,
         Sharding = Plan.Kind,
         InitialShards = Plan.Shards,

@@ -146,7 +146,7 @@ public static class WorldSwarm
 
         var splits = new SplitPolicy
         {
-            Spaces = [plan.Entities is null ? SpaceRun.SpaceName : EntityRequests.Name],
+            Spaces = [plan.Entities is null ? SpaceRun.SpaceName : EntityEnvelope.Name],
             SplitAbove = new ByteSize(random.Pick([100, 2_000, 1 << 20])),
             MostShards = 4,
             CalmPeriods = 1 + random.Below(3),

@@ -12,9 +12,6 @@ namespace ActorPhysics.Wire.Machines;
 /// <summary>Reads and checks the requests of the <c>entities</c> machine. Its limits decide replicated state, so they cannot shrink.</summary>
 internal static class EntityRequests
 {
-    /// <summary>The name of the machine, and of its space.</summary>
-    public const string Name = "entities";
-
     public const string Malformed = "The payload is no request of the entities machine.";
 
     /// <summary>Of an id, an idempotency key or a timer's name.</summary>
@@ -61,20 +58,13 @@ internal static class EntityRequests
         return encoded;
     }
 
-    public static bool TryGetKey(ReadOnlySpan<byte> encoded, out ReadOnlySpan<byte> key)
-    {
-        var reader = new ProtoReader(encoded);
-        key = reader.Next(out int field) && field == EntityRequest.KeyFieldNumber ? reader.Bytes() : default;
-        return !key.IsEmpty;
-    }
-
     /// <summary>The type in a key or a prefix, without the slash.</summary>
     public static ReadOnlySpan<byte> TypeOf(ReadOnlySpan<byte> key) => key[..key.IndexOf((byte)'/')];
 
     public static bool TryRead(ReadOnlySpan<byte> encoded, bool isQuery, [NotNullWhen(true)] out EntityRequest? request)
     {
         request = Parse(Requests, encoded);
-        bool hasKey = TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
+        bool hasKey = EntityEnvelope.TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
         bool hasStrayFlag = request is { Feed: null } and ({ OmitsStates: true } or { ReadsEvents: true })
             or { Close: null, CloseReason.Length: > 0 };
         return request is not null && isQuery != IsCommand(request) && !hasStrayFlag && request.OperationCase switch
@@ -85,7 +75,7 @@ internal static class EntityRequests
             Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
             Operation.Load or Operation.Receipt or Operation.TimersFrom => hasKey,
             Operation.TargetsFrom => hasKey && request.TargetsFrom.Length <= MaxPositionBytes,
-            Operation.EraseResult => hasKey && IsInternal(key),
+            Operation.EraseResult => hasKey && EntityEnvelope.IsInternal(key),
             Operation.PutBackPage => hasKey && IsValid(request.PutBackPage),
             Operation.Resend => hasKey && IsKey(request.Resend.Receiver.Span),
             Operation.RepeatsFrom => request is { Key.IsEmpty: true, RepeatsFrom.Length: <= MaxPositionBytes },
@@ -132,15 +122,6 @@ internal static class EntityRequests
         && IsValidDelivery(call)
             ? call
             : null;
-
-    public static bool IsRepair(ReadOnlySpan<byte> call) => new ProtoReader(call).Count(EntityCall.RepairFieldNumber) > 0;
-
-    /// <summary>Whether a query reads the state of one of the application's entities.</summary>
-    public static bool IsLoad(ReadOnlySpan<byte> query) =>
-        new ProtoReader(query).Count(EntityRequest.LoadFieldNumber) > 0 && TryGetKey(query, out ReadOnlySpan<byte> key) && !IsInternal(key);
-
-    /// <summary>Whether a key or a type names rows that the runtime keeps for itself.</summary>
-    public static bool IsInternal(ReadOnlySpan<byte> key) => key is [(byte)'$', ..];
 
     /// <summary>The size differs if a field is unknown or repeated. Ignoring a later build's field would apply half a command.</summary>
     public static T? Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> encoded)

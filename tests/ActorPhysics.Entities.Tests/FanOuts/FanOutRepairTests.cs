@@ -177,7 +177,7 @@ public sealed class FanOutRepairTests
         Assert.InRange(_shop.Shard.Queue(OwedQueues.Messages).Pending, 1, Texts.Length / 2);
         while (_shop.Shard.Plan() is [var late])
         {
-            Assert.Equal(ErasedWork.Answered, late.Item.AfterErasure);
+            Assert.Equal(ErasedAnswers.Answered, late.Item.AfterErasure);
             _shop.Shard.End(late, AttemptResult.Dead("It has no handler."));
         }
 

@@ -19,7 +19,7 @@ public sealed class EarlyAnswerTests
         Send charge = TestShard.Call("cards");
         charge.Name = "charge";
         charge.Message.StepTag = 7;
-        _shard.Commit(Order, new Outcome { Sends = { charge }, Timers = { TestShard.Timer(StepsFeature.DelayTimer, TestShard.Start + 5000) } });
+        _shard.Commit(Order, new Outcome { Sends = { charge }, Timers = { TestShard.Timer(StepItems.DelayTimer, TestShard.Start + 5000) } });
         _call = Assert.Single(_shard.Plan());
     }
 

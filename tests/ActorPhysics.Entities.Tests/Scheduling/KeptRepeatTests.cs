@@ -92,7 +92,7 @@ public sealed class KeptRepeatTests
     {
         _shard.Handle(Repeat(Message(Wallet, "Credit")));
         Assert.Empty(_shard.Plan());
-        _shard.Wait(Receipts.KeyLifetimeMs);
+        _shard.Wait(ReceiptRules.KeyLifetimeMs);
         Assert.Single(ReadPairs().Pairs);
 
         _shard.Wait(60_000);

@@ -13,7 +13,7 @@ namespace ActorPhysics.Entities.Tests.Scheduling;
 
 public sealed class LaneRunTests
 {
-    private const ulong TwoDaysMs = 2 * Receipts.KeyLifetimeMs;
+    private const ulong TwoDaysMs = 2 * ReceiptRules.KeyLifetimeMs;
 
     [Theory]
     [InlineData(EntityVersions.Release05, 0, null, 0)]

@@ -109,6 +109,6 @@ public abstract class LoanHarness
         TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
         LogTime now = shard.State.Time;
         EntityMarks marks = timer is null ? default : EntityMarks.OfFiring(tables, entity.Span, timer, now);
-        return marks with { Restores = RestoreHistory.Read(tables, entity.Span, shard.State.MachineVersion, now) };
+        return marks with { Restores = ShardHeadStarts.ReadHistory(tables, entity.Span, shard.State.MachineVersion, now) };
     }
 }

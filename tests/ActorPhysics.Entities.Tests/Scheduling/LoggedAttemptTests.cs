@@ -153,7 +153,7 @@ public sealed class LoggedAttemptTests
     public void The_end_of_a_cancelled_call_is_listed_if_its_attempt_may_have_reported_progress(string fate, uint? run)
     {
         Attempt attempt = Begin(fate == "loses its leader" ? Plain : Logged);
-        attempt.Call = new RunningCall(null!, attempt.Item, _ => Task.CompletedTask, _ => { }) { ProgressRun = run ?? 0 };
+        attempt.Call = new RunningCall(null!, attempt.Item, [], _ => Task.CompletedTask, _ => { }) { ProgressRun = run ?? 0 };
         _shard.Commit("chat/a", TestShard.Sending(new Send { Cancel = "turn" }));
         if (fate is "is silent" or "reports")
         {

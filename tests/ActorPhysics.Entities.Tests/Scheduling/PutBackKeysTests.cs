@@ -89,7 +89,7 @@ public sealed class PutBackKeysTests
         ulong headStart = Assert.Single(shard.Plan()).HeadStartMs;
         Assert.Equal(isLegacy, HeadStart.IsLegacy(headStart) || History().MayPrecedeUpgrade(headStart, shard.Now));
 
-        RestoreHistory History() => RestoreHistory.Read(shard.Machine.Tables, "loan/a"u8, Current, new LogTime(shard.Now));
+        RestoreHistory History() => ShardHeadStarts.ReadHistory(shard.Machine.Tables, "loan/a"u8, Current, new LogTime(shard.Now));
     }
 
     [Fact]
@@ -207,7 +207,7 @@ public sealed class PutBackKeysTests
         sender.Handle(Assert.Single(sender.Plan()), Sending(Message("wallet/a")));
         Attempt putBack = Assert.Single(sender.Plan());
 
-        var history = RestoreHistory.Read(receiver.Machine.Tables, "wallet/a"u8, Current, new LogTime(receiver.Now));
+        var history = ShardHeadStarts.ReadHistory(receiver.Machine.Tables, "wallet/a"u8, Current, new LogTime(receiver.Now));
         Assert.True(history.MayPrecedeUpgrade(repeated.HeadStartMs, receiver.Now));
         Assert.False(history.MayPrecedeUpgrade(putBack.HeadStartMs, receiver.Now));
 

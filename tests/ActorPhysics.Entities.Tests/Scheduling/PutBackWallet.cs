@@ -31,7 +31,7 @@ internal sealed class PutBackWallet
 
     public long DeadLetters => Shard.Queue(OwedQueues.Messages).Dead + Shard.Queue(OwedQueues.Timers).Dead;
 
-    public bool HasNotes => Shard.Machine.Tables.Store.Scan(NotePrefix, EntityKeys.After(NotePrefix)).MoveNext();
+    public bool HasNotes => Shard.Machine.Tables.Store.Scan(NotePrefix, KeyBounds.After(NotePrefix)).MoveNext();
 
     private static AttemptResult Later => AttemptResult.Postponed() with { RetryAfter = TimeSpan.FromMilliseconds(500), ReplacesBackoff = true };
 

@@ -87,7 +87,7 @@ public sealed class PutBackWorkTests
         _shard.Commit(Order, Sending(new Send(Message("wallet/a")) { WantsAnswer = true }));
         PutBack line = _shard.Export(Order);
         Run(attempts: 10);
-        _shard.Wait(2 * Receipts.KeyLifetimeMs);
+        _shard.Wait(2 * ReceiptRules.KeyLifetimeMs);
 
         _shard.Commit(Order, new Outcome { PutBack = line });
 

@@ -24,7 +24,7 @@ public sealed class RepeatedWaitTests
     {
         Send request = Call("cards");
         request.Message.StepTag = 1;
-        var delay = new TimerRow(Timer(StepsFeature.DelayTimer, Start + MinuteMs)) { SetAt = Start };
+        var delay = new TimerRow(Timer(StepItems.DelayTimer, Start + MinuteMs)) { SetAt = Start };
         Commit(new Outcome { Sends = { request }, Timers = { delay } });
     }
 
@@ -151,7 +151,7 @@ public sealed class RepeatedWaitTests
         }
 
         PutBack line = _shard.Export(Invoice);
-        _shard.Handle(Assert.Single(Answer(Assert.Single(_shard.Plan()))), Setting(new TimerRow { Name = StepsFeature.DelayTimer }));
+        _shard.Handle(Assert.Single(Answer(Assert.Single(_shard.Plan()))), Setting(new TimerRow { Name = StepItems.DelayTimer }));
         _shard.Plan();
         _shard.Wait(DayMs);
         Commit(new Outcome { PutBack = line });

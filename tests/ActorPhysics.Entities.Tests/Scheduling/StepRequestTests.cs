@@ -333,7 +333,7 @@ public sealed class StepRequestTests : LoanHarness
         Assert.Equal(800 * ((3 * 2) + 2), CountRows());
 
         _shard.Commit("loan/a", new Outcome { Deleted = true, Erases = true });
-        var step = new Message { Name = StepsFeature.EnteredEvent };
+        var step = new Message { Name = StepItems.EnteredEvent };
         _shard.Commit("loan/a", new Outcome { Events = { step }, Sends = { TestShard.Call("cards") } });
         await RunAsync(_shard, 1, 1, 1);
 

@@ -31,7 +31,7 @@ internal sealed class TestShard : INodeCapacity
     {
         StateMachineDefinition definition = store is null
             ? EntityMachine.Definition
-            : new(EntityRequests.Name, EntityMachine.Definition.Version, () => new EntityMachine(store)) { VerifiesSnapshots = false };
+            : new(EntityEnvelope.Name, EntityMachine.Definition.Version, () => new EntityMachine(store)) { VerifiesSnapshots = false };
         State = new ReplicatedState(definition, new GroupId(group), SessionLimits.Default, keys) { Incarnation = new GroupIncarnation(incarnation) };
         Raise(version);
     }

@@ -176,7 +176,7 @@ public sealed class UndoneReceiptTests
         other.Commit(Payer, new Outcome { PutBack = ExportSent(_shard.Now, out _) });
 
         Assert.Contains("Refund: Held", Assert.Single(other.Machine.ReadDead()).Reason, StringComparison.Ordinal);
-        Assert.Empty(ExportSent(_shard.Now + Receipts.KeyLifetimeMs, out EntityCall[] lost).Sent);
+        Assert.Empty(ExportSent(_shard.Now + ReceiptRules.KeyLifetimeMs, out EntityCall[] lost).Sent);
         Assert.Equal(Wallet, Assert.Single(lost).Key.ToStringUtf8());
     }
 

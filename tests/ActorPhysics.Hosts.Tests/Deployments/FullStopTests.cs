@@ -34,10 +34,10 @@ public sealed class FullStopTests
         void Register(StateMachineRegistry machines)
         {
             machines.AddEntity<Clicker>("clicker");
-            Assert.True(machines.TryGet(EntityRequests.Name, out StateMachineDefinition? current));
+            Assert.True(machines.TryGet(EntityEnvelope.Name, out StateMachineDefinition? current));
             if (version != current.Version)
             {
-                machines.Add(StateMachineDefinition.OnStore(EntityRequests.Name, version, current.CreateOnStore!));
+                machines.Add(StateMachineDefinition.OnStore(EntityEnvelope.Name, version, current.CreateOnStore!));
             }
         }
     }

@@ -10,7 +10,12 @@ internal sealed class EscrowMachine : IReplicatedStateMachine, IPayloadValidator
 {
     private EscrowLedger _ledger = new();
 
-    public static StateMachineDefinition Definition { get; } = new("escrow", 1, () => new EscrowMachine()) { VerifiesSnapshots = false };
+    public static StateMachineDefinition Definition { get; } = new("escrow", 1, () => new EscrowMachine())
+    {
+        VerifiesSnapshots = false,
+        IsBuiltIn = true,
+        IsReplaceable = true,
+    };
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Execute(command, ValidateCommand(command), result);
 

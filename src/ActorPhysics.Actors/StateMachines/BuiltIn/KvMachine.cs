@@ -17,8 +17,12 @@ internal sealed class KvMachine(KvMap map) : IKeySharingMachine, IPayloadValidat
 {
     private const int LongestNumberBytes = 20;
 
-    public static StateMachineDefinition Definition { get; } =
-        new("kv", 1, () => new KvMachine(new KvMemoryMap())) { VerifiesSnapshots = false, CreateOnStore = store => new KvMachine(new KvStoreMap(store)) };
+    public static StateMachineDefinition Definition { get; } = new("kv", 1, () => new KvMachine(new KvMemoryMap()))
+    {
+        VerifiesSnapshots = false,
+        CreateOnStore = store => new KvMachine(new KvStoreMap(store)),
+        IsBuiltIn = true,
+    };
 
     public long? SizeBytes => map.SizeBytes;
 

@@ -15,7 +15,11 @@ internal sealed class RegisterMachine : IReplicatedStateMachine, IPayloadValidat
     private byte[]? _value;
     private ValueVersion _version;
 
-    public static StateMachineDefinition Definition { get; } = new("register", 1, () => new RegisterMachine()) { VerifiesSnapshots = false };
+    public static StateMachineDefinition Definition { get; } = new("register", 1, () => new RegisterMachine())
+    {
+        VerifiesSnapshots = false,
+        IsBuiltIn = true,
+    };
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {

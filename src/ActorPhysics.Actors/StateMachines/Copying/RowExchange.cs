@@ -145,7 +145,7 @@ internal sealed class RowExchange(ICopyingMachine machine, VersionPart version)
         return parcel.Copied?.Equals(PositionOf(parcel.Id)) ?? true;
     }
 
-    private static ulong NameOf(ulong origin, ConfigEpoch epoch) => XxHash3.HashToUInt64(StreamKeys.Number((long)origin), (long)epoch.Value) | 1;
+    private static ulong NameOf(ulong origin, ConfigEpoch epoch) => XxHash3.HashToUInt64(SortableNumber.Bytes((long)origin), (long)epoch.Value) | 1;
 
     private Protos.CopyPosition PositionOf(HandoffId handoff) =>
         Transit.Is(Stage.Arriving, handoff.Value) ? Transit.State.Position : new Protos.CopyPosition();

@@ -45,7 +45,7 @@ internal static class StreamKeys
     /// <summary>Holds the key of the stream's cliff marker in a feed.</summary>
     public static byte[] Marker(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> feed) => Key('m', stream, feed);
 
-    public static byte[] Due(ulong timeMs, ReadOnlySpan<byte> stream) => Key('d', Number((long)timeMs), stream);
+    public static byte[] Due(ulong timeMs, ReadOnlySpan<byte> stream) => Key('d', SortableNumber.Bytes((long)timeMs), stream);
 
     public static byte[] FeedEntry(ReadOnlySpan<byte> feed, EventRecord record, ReadOnlySpan<byte> stream) => FeedEntry(feed, record.Clock, record.Group, stream);
 
@@ -58,13 +58,6 @@ internal static class StreamKeys
 
     /// <summary>A bound above all keys that continue the prefix with UTF-8, which has no byte 0xFF.</summary>
     public static byte[] After(ReadOnlySpan<byte> prefix) => [.. prefix, byte.MaxValue];
-
-    public static byte[] Number(long value)
-    {
-        byte[] bytes = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64BigEndian(bytes, value);
-        return bytes;
-    }
 
     public static ReadOnlySpan<byte> StreamOf(ReadOnlySpan<byte> key) => (char)key[0] switch
     {

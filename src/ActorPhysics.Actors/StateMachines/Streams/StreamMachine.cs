@@ -17,8 +17,8 @@ internal sealed class StreamMachine(StateStore store)
     // Caches a little of the store, so it is dropped whenever keys arrive or leave in bulk.
     private StreamCommands? _commands;
 
-    public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore("stream", StreamRequests.OwnClocksVersion, store => new StreamMachine(store));
+    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.BuiltInOnStore(
+        "stream", StreamRequests.OwnClocksVersion, store => new StreamMachine(store));
 
     public string TransactionRefusal => "Streams take no part in transactions; one append is atomic.";
 

@@ -127,7 +127,7 @@ internal sealed class StreamTables
         Store.Add(StreamKeys.Event(stream, record.Sequence), room.AsSpan(0, encoded.Position));
         ArrayPool<byte>.Shared.Return(room);
 
-        byte[] sequence = StreamKeys.Number(record.Sequence);
+        byte[] sequence = SortableNumber.Bytes(record.Sequence);
         Store.Add(StreamKeys.FeedEntry(StreamKeys.AllFeed, record.Clock, record.Group, stream), sequence);
         bool isFirstTag = true;
         foreach (ReadOnlySpan<byte> tag in record.Tags)

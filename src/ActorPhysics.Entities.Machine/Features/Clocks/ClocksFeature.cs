@@ -26,13 +26,13 @@ internal sealed class ClocksFeature : Feature
         own.RewoundAt = Math.Max(own.RewoundAt, arriving.RewoundAt);
         own.RestoredClock = Math.Max(own.RestoredClock, arriving.RestoredClock);
         own.RestoredAt = Math.Max(own.RestoredAt, arriving.RestoredAt);
-        HeadStart.InheritUpgrade(own, arriving);
+        ShardHeadStarts.InheritUpgrade(own, arriving);
         own.RepairFrom = arriving.RepairFrom.IsEmpty ? own.RepairFrom : ClockRepair.Start;
         ClockReturn.Inherit(own, arriving);
     }
 
     public override ulong NextDue(EntityTables tables) =>
-        tables.Catalog.RepairFrom.IsEmpty && !HeadStart.AwaitsTime(tables) ? ClockReturn.CheckTime(tables.Catalog) : AtOnce;
+        tables.Catalog.RepairFrom.IsEmpty && !ShardHeadStarts.AwaitsTime(tables) ? ClockReturn.CheckTime(tables.Catalog) : AtOnce;
 
     public override void Step(EntityTables tables, in ApplyContext context)
     {
@@ -44,7 +44,7 @@ internal sealed class ClocksFeature : Feature
             tables.Save();
         }
 
-        if (context.MachineVersion >= EntityVersions.Release04 && HeadStart.AwaitsTime(tables))
+        if (context.MachineVersion >= EntityVersions.Release04 && ShardHeadStarts.AwaitsTime(tables))
         {
             tables.ChangeCatalog().RestoredAt = context.Time.UnixMilliseconds;
         }

@@ -137,7 +137,7 @@ internal static class ItemRows
         tables.DroppedCollections.Add(EntityKeys.Timed(EntityTable.DroppedCollections, collection.Id, entity), KeyOf(entity, collection.Id, []));
 
     private static byte[] KeyOf(ReadOnlySpan<byte> entity, ulong collection, ReadOnlySpan<byte> key) =>
-        EntityKeys.Owned(EntityTable.Items, entity, [.. StreamKeys.Number((long)collection), .. key]);
+        EntityKeys.Owned(EntityTable.Items, entity, [.. SortableNumber.Bytes((long)collection), .. key]);
 
-    private static byte[] EndOf(ReadOnlySpan<byte> entity, ulong collection) => EntityKeys.After(KeyOf(entity, collection, []));
+    private static byte[] EndOf(ReadOnlySpan<byte> entity, ulong collection) => KeyBounds.After(KeyOf(entity, collection, []));
 }

@@ -9,9 +9,6 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>The last erasure of each entity. It stays for good, so that nothing from before it brings the entity back.</summary>
 internal static class Tombstones
 {
-    /// <summary>How many other entities a tombstone names. It decides replicated state, so it cannot change.</summary>
-    public const int MaxOthers = 100;
-
     public static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Tombstones, .. entity];
 
     public static Tombstone? Find(EntityTables tables, ReadOnlySpan<byte> entity) =>
@@ -85,9 +82,9 @@ internal static class Tombstones
 
         IEnumerable<ByteString> receivers = sends.Where(send => send.HasEntity).Select(send => send.Entity);
         ByteString[] others = [.. erasing.ChangedTogether.Concat(receivers).Concat(effects.Others).Where(key => key != self).Distinct()];
-        effects.IsIncomplete |= others.Length > MaxOthers;
+        effects.IsIncomplete |= others.Length > ReceiptRules.MaxChangedTogether;
         effects.Others.Clear();
-        effects.Others.Add(others.Take(MaxOthers));
+        effects.Others.Add(others.Take(ReceiptRules.MaxChangedTogether));
         return effects;
     }
 }

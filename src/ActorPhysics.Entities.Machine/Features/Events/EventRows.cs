@@ -29,7 +29,7 @@ internal static class EventRows
         foreach (Message each in events)
         {
             Append(tables, context, entity, head, new EventRow { Event = each });
-            if (head.FirstRecordedStep == 0 && each.Name == StepsFeature.EnteredEvent && context.MachineVersion >= EntityVersions.Release06)
+            if (head.FirstRecordedStep == 0 && each.Name == StepItems.EnteredEvent && context.MachineVersion >= EntityVersions.Release06)
             {
                 head.FirstRecordedStep = head.Count;
             }
@@ -49,7 +49,7 @@ internal static class EventRows
             long oldest = Math.Max(erased.First, head.Count - MaxErasedClocks + 1);
             for (long number = head.Count; number >= oldest && context.MachineVersion >= EntityVersions.Release05; number--)
             {
-                mark.ErasedClocks.Add(HashOfClock(Read(tables, entity, number).Clock));
+                mark.ErasedClocks.Add(ErasedEvents.HashOfClock(Read(tables, entity, number).Clock));
             }
 
             head.ErasedThrough = head.Count;
@@ -58,13 +58,6 @@ internal static class EventRows
         }
 
         return erased;
-    }
-
-    /// <summary>The <see cref="HashOfClock"/> of an erased event; null if the row, which follows that event, does not have it.</summary>
-    public static uint? ErasedClockIn(EventRow row, long number)
-    {
-        long place = row.Number - 1 - number;
-        return place >= 0 && place < row.ErasedClocks.Count ? row.ErasedClocks[(int)place] : null;
     }
 
     /// <summary>Removes erased events. One row with the hashes of their clocks stays in the place of the last.</summary>
@@ -78,7 +71,7 @@ internal static class EventRows
             {
                 step.Tables.Store.Delete(key);
                 step.Tables.Store.Delete([.. FeedKeyOf(step.Entity, row.Clock, row.Group), .. step.Entity]);
-                newestFirst.Push(HashOfClock(row.Clock));
+                newestFirst.Push(ErasedEvents.HashOfClock(row.Clock));
             }
         }
 
@@ -121,7 +114,7 @@ internal static class EventRows
             page.ErasedClock = erased;
         }
 
-        StoreCursor cursor = tables.Store.Scan(KeyOf(entity, after + 1), EntityKeys.After(HeadKeyOf(entity)));
+        StoreCursor cursor = tables.Store.Scan(KeyOf(entity, after + 1), KeyBounds.After(HeadKeyOf(entity)));
         for (int bytes = 0; !page.HasMore && cursor.MoveNext(); bytes += cursor.Value.Length)
         {
             page.HasMore = page.Events.Count == EntityRequests.MaxPageRows || bytes >= EntityQueries.PageBytes;
@@ -158,8 +151,8 @@ internal static class EventRows
         ReadOnlySpan<byte> type = read.Tag.Span;
         bool isErasing = !tables.Erasures.IsEmpty;
         StoreCursor cursor = tables.Store.Scan(
-            EntityKeys.After(FeedKeyOf(type, read.AfterClock, read.AfterGroup)),
-            EntityKeys.After(FeedKeyOf(type, read.ThroughClock, ulong.MaxValue)));
+            KeyBounds.After(FeedKeyOf(type, read.AfterClock, read.AfterGroup)),
+            KeyBounds.After(FeedKeyOf(type, read.ThroughClock, ulong.MaxValue)));
         for (int bytes = 0; !reply.HasMore && cursor.MoveNextOrPause();)
         {
             if (cursor.IsPaused)
@@ -202,23 +195,20 @@ internal static class EventRows
         row.Clock = tables.Tick(context.Time);
         row.Group = context.Coordinate.Group.Value;
         tables.Store.Add(KeyOf(entity, row.Number), EntityRequests.Encode(row));
-        tables.Store.Add([.. FeedKeyOf(entity, row.Clock, row.Group), .. entity], StreamKeys.Number(row.Number));
+        tables.Store.Add([.. FeedKeyOf(entity, row.Clock, row.Group), .. entity], SortableNumber.Bytes(row.Number));
     }
-
-    /// <summary>It has 14 bits, too few to tell when the event happened.</summary>
-    public static uint HashOfClock(ulong clock) => XxHash32.HashToUInt32(StreamKeys.Number((long)clock)) >> 18;
 
     /// <summary>The event's own row is still there while a large erasure is under way.</summary>
     private static uint? FindErasedClock(EntityTables tables, ReadOnlySpan<byte> entity, long number)
     {
-        StoreCursor cursor = tables.Store.Scan(KeyOf(entity, number), EntityKeys.After(HeadKeyOf(entity)));
+        StoreCursor cursor = tables.Store.Scan(KeyOf(entity, number), KeyBounds.After(HeadKeyOf(entity)));
         EventRow next = cursor.MoveNext() ? EventRow.Parser.ParseFrom(cursor.Value) : new EventRow();
-        return next.Number == number ? HashOfClock(next.Clock) : ErasedClockIn(next, number);
+        return next.Number == number ? ErasedEvents.HashOfClock(next.Clock) : ErasedEvents.ErasedClockIn(next, number);
     }
 
     private static byte[] HeadKeyOf(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Histories, entity, []);
 
-    private static byte[] KeyOf(ReadOnlySpan<byte> entity, long number) => EntityKeys.Owned(EntityTable.Histories, entity, StreamKeys.Number(number));
+    private static byte[] KeyOf(ReadOnlySpan<byte> entity, long number) => EntityKeys.Owned(EntityTable.Histories, entity, SortableNumber.Bytes(number));
 
     /// <summary>Without the entity at its end.</summary>
     /// <param name="key">An entity's key, or "type/".</param>

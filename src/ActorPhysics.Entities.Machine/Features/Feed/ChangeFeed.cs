@@ -62,7 +62,7 @@ internal static class ChangeFeed
         }
 
         StoreCursor cursor = tables.Store.Scan(
-            EntityKeys.After(EntityKeys.Feed(read.AfterClock, read.AfterGroup, [])), EntityKeys.After(EntityKeys.Feed(read.ThroughClock, ulong.MaxValue, [])));
+            KeyBounds.After(EntityKeys.Feed(read.AfterClock, read.AfterGroup, [])), KeyBounds.After(EntityKeys.Feed(read.ThroughClock, ulong.MaxValue, [])));
         ulong lastClock = 0;
         for (int bytes = 0, rows = 0; !reply.HasMore && cursor.MoveNextOrPause(); rows++, lastClock = EntityKeys.TimeOf(cursor.Key))
         {

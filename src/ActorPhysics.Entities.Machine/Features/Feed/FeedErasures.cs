@@ -19,7 +19,7 @@ internal static class FeedErasures
 
     public static void Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity)
     {
-        tables.Store.Put(NoteKeyOf(entity), StreamKeys.Number((long)tables.Tick(context.Time)));
+        tables.Store.Put(NoteKeyOf(entity), SortableNumber.Bytes((long)tables.Tick(context.Time)));
         if (tables.ChangeCatalog().FeedPass is { } pass)
         {
             pass.Repeats = true;

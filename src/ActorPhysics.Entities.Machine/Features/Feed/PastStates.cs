@@ -67,7 +67,7 @@ internal static class PastStates
     }
 
     public static byte[] KeyOf(ReadOnlySpan<byte> entity, ulong clock) =>
-        EntityKeys.Owned(EntityTable.PastStates, entity, StreamKeys.Number((long)clock));
+        EntityKeys.Owned(EntityTable.PastStates, entity, SortableNumber.Bytes((long)clock));
 
     /// <summary>Entries leave in the order of their clocks. After a merge, older ones may be left, and another entry may share the clock.</summary>
     private static bool IsInFeed(EntityTables tables, ReadOnlySpan<byte> entity, ulong clock)

@@ -18,11 +18,6 @@ internal static class OrderedRows
 
     private const int MaxOutdatedPassed = 2048;
 
-    public static bool IsOrdered(string index) => index is [EntityRequests.OrderedMark, ..];
-
-    public static byte[] PositionOf(byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
-        [.. isDescending ? SortKeys.Invert(sortKey) : sortKey, .. entity, 0];
-
     public static void Update(EntityTables tables, string index, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
     {
         byte[]? old = SortKeys.Of(index, before, out _);
@@ -95,7 +90,7 @@ internal static class OrderedRows
 
     /// <summary>It ends with the length of the entity's key, by which a split finds that.</summary>
     private static byte[] KeyOf(string index, byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
-        [.. HeadOf(index, entity, isDescending), .. PositionOf(sortKey, entity, isDescending), (byte)(entity.Length >> 8), (byte)entity.Length];
+        [.. HeadOf(index, entity, isDescending), .. SortKeys.PositionOf(sortKey, entity, isDescending), (byte)(entity.Length >> 8), (byte)entity.Length];
 
     private static byte[] HeadOf(string index, ReadOnlySpan<byte> entity, bool isDescending) =>
     [

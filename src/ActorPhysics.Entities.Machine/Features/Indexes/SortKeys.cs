@@ -1,3 +1,7 @@
+using System.IO.Hashing;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
@@ -116,12 +120,17 @@ internal static class SortKeys
     /// <summary>Inverted keys sort the other way round.</summary>
     public static byte[] Invert(byte[] key) => Array.ConvertAll(key, static each => (byte)~each);
 
+    public static bool IsOrdered(string index) => index is [EntityRequests.OrderedMark, ..];
+
+    public static byte[] PositionOf(byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
+        [.. isDescending ? Invert(sortKey) : sortKey, .. entity, 0];
+
     private static byte[] OfMember(SortKind kind, ReadOnlySpan<byte> state, ReadOnlySpan<byte> member)
     {
         try
         {
             var reader = new Utf8JsonReader(state);
-            if (!reader.Read() || !IndexRows.TryEnter(ref reader, member)
+            if (!reader.Read() || !IndexValues.TryEnter(ref reader, member)
                 || reader.TokenType is not (JsonTokenType.String or JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False))
             {
                 return Null;
@@ -129,7 +138,7 @@ internal static class SortKeys
 
             ReadOnlySpan<byte> token = state[(int)reader.TokenStartIndex..(int)reader.BytesConsumed];
             return kind == SortKind.Token
-                ? OfText(IndexRows.ValueOf(token))
+                ? OfText(IndexValues.ValueOf(token))
                 : Parse(kind, reader.TokenType == JsonTokenType.String ? reader.GetString()! : Encoding.UTF8.GetString(token));
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)

@@ -14,10 +14,6 @@ internal static class StampRows
 
     private static readonly byte[] Name = Encoding.UTF8.GetBytes(StateStamp.IndexName);
 
-    /// <summary>Whether the counts cover every state of the type.</summary>
-    public static bool AreComplete(TypeRow? type) =>
-        type is null or { Entities: 0 } || IndexRows.Find(type, StateStamp.IndexName) is { BuildFrom.IsEmpty: true };
-
     /// <summary>Types without indexes and migration steps have no stamps, and do not pay for the index.</summary>
     public static bool AreWantedBy(Commit commit) =>
         commit.Outcomes.Count == 0 || commit.Indexes.Count + commit.OrderedIndexes.Count > 0
@@ -50,7 +46,7 @@ internal static class StampRows
     {
         TypeRow type = tables.ChangeType(entity);
         byte[] stamp = StateStamp.Of(state);
-        if (IndexRows.Find(type, StateStamp.IndexName) is { } index && (index.BuildFrom.IsEmpty || IsIndexed(tables, entity, stamp)))
+        if (IndexValues.FindIndex(type, StateStamp.IndexName) is { } index && (index.BuildFrom.IsEmpty || IsIndexed(tables, entity, stamp)))
         {
             Count(type, stamp, 1);
         }
@@ -127,7 +123,7 @@ internal static class StampRows
     {
         var next = new PriorityQueue<StoreCursor, byte[]>(Comparer<byte[]>.Create(static (one, other) => one.AsSpan().SequenceCompareTo(other)));
         byte[] from = scan.OutdatedAfter.Span.StartsWith(scan.Prefix.Span) ? [.. scan.OutdatedAfter.Span, 0] : scan.Prefix.ToByteArray();
-        byte[] to = EntityKeys.After(scan.Prefix.Span);
+        byte[] to = KeyBounds.After(scan.Prefix.Span);
         foreach (ByteString stamp in OutdatedIn(scan, page))
         {
             Advance(tables.Store.Scan(EntityKeys.Index(Name, stamp.Span, from), EntityKeys.Index(Name, stamp.Span, to)));

@@ -86,12 +86,12 @@ internal sealed class GatesFeature : Feature
 
     private static Ticket? FirstWaiter(EntityTables tables, byte[] key, GateRow gate)
     {
-        StoreCursor row = tables.Store.Scan([.. key, Waiting, .. StreamKeys.Number((long)gate.WaitersFrom)], EntityKeys.After(key));
+        StoreCursor row = tables.Store.Scan([.. key, Waiting, .. SortableNumber.Bytes((long)gate.WaitersFrom)], KeyBounds.After(key));
         return gate.Waiters > 0 && row.MoveNext() ? Ticket.Parser.ParseFrom(row.Value) : null;
     }
 
     private static byte[] GateRowKey(Ticket ticket) => EntityKeys.Owned(EntityTable.Gates, GateMessages.GateKeyOf(ticket).Span, []);
 
     private static byte[] KeyOf(Ticket ticket, byte state) =>
-        [.. GateRowKey(ticket), state, .. StreamKeys.Number((long)ticket.Time), .. StreamKeys.Number((long)ticket.Number), .. ticket.Lane.Span];
+        [.. GateRowKey(ticket), state, .. SortableNumber.Bytes((long)ticket.Time), .. SortableNumber.Bytes((long)ticket.Number), .. ticket.Lane.Span];
 }

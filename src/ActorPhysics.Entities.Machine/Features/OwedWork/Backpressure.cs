@@ -15,7 +15,7 @@ internal static class Backpressure
     public static string? FullQueueOf(Commit commit, Func<Send, bool> lacksRoom) => commit.Outcomes
         .SelectMany(outcome => outcome.Sends.Where(send => !send.HasCancel && !(send.HasEntity && IsMessage(outcome))))
         .Where(lacksRoom)
-        .Select(Sends.QueueOf)
+        .Select(SendLabels.QueueOf)
         .FirstOrDefault();
 
     /// <summary>Whether a quota holds the outcome back. It passes a message that shortens the backlog, or that only hands itself on.</summary>

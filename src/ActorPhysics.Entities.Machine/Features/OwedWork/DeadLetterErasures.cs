@@ -78,7 +78,7 @@ internal static class DeadLetterErasures
 
     /// <summary>What remains of a letter whose entity is erased. One of the <see cref="KeptLetters"/> only gets its mark.</summary>
     public static DeadRow Erase(DeadRow dead) => dead.Item.OutlastsErasure
-        ? new DeadRow(dead) { Item = { AfterErasure = Math.Max(dead.Item.AfterErasure, ErasedWork.Answered) } }
+        ? new DeadRow(dead) { Item = { AfterErasure = Math.Max(dead.Item.AfterErasure, ErasedAnswers.Answered) } }
         : WithoutData(dead);
 
     /// <summary>The letter itself stays, since it may stand for a refund that somebody must now make by hand.</summary>
@@ -89,7 +89,7 @@ internal static class DeadLetterErasures
             LimitKey = "",
             Call = new EntityCall { Key = dead.Item.Call.Key, Message = new Message { Name = dead.Item.Call.Message.Name } },
             Name = "",
-            AfterErasure = ErasedWork.Unanswered,
+            AfterErasure = ErasedAnswers.Unanswered,
         };
         return new DeadRow(dead) { Item = item, Reason = DeadLetters.Describe(item, "It failed, and its data is erased. It can only be dropped.") };
     }

@@ -11,12 +11,6 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class ErasedWork
 {
-    /// <summary>A handler gets the item's answer, and stores nothing.</summary>
-    public const uint Answered = 1;
-
-    /// <summary>No handler gets the item's answer. One that cannot count its attempts would otherwise try again for ever.</summary>
-    public const uint Unanswered = 2;
-
     // These decide replicated state, so they cannot change.
     private const int RowsPerStep = 128;
     private const int BytesPerStep = 1024 * 1024;
@@ -24,7 +18,7 @@ internal static class ErasedWork
     /// <summary>The item's mark, even if the erasure's steps have yet to reach it. It is 0 for any other item.</summary>
     public static uint MarkOf(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
         item.AfterErasure == 0 && item.Number < tables.Catalog.LastErasure && item.Number < Tombstones.ClockOf(tables, entity)
-            ? Answered
+            ? ErasedAnswers.Answered
             : item.AfterErasure;
 
     /// <summary>Whether the item is a call that the steps of an erasure have yet to cancel.</summary>
@@ -80,7 +74,7 @@ internal static class ErasedWork
     private static ByteString? MarkPage(in ErasureStep step, EntityTable table)
     {
         List<byte[]> keys = [];
-        StoreCursor row = step.Tables.Store.Scan(step.Rest.NextOwed.Span, EntityKeys.After(EntityKeys.Owned(table, step.Entity, [])));
+        StoreCursor row = step.Tables.Store.Scan(step.Rest.NextOwed.Span, KeyBounds.After(EntityKeys.Owned(table, step.Entity, [])));
         bool hasMore;
         for (int bytes = 0; (hasMore = row.MoveNext()) && keys.Count < RowsPerStep && bytes < BytesPerStep; bytes += row.Value.Length)
         {
@@ -119,7 +113,7 @@ internal static class ErasedWork
         {
             tables.Queues.Change(item.Queue).OfErased += item.AfterErasure == 0 ? 1 : 0;
             KeptLetters.KeepByDefault(item, step.Context.MachineVersion);
-            item.AfterErasure = Math.Max(item.AfterErasure, cancels ? Unanswered : Answered);
+            item.AfterErasure = Math.Max(item.AfterErasure, cancels ? ErasedAnswers.Unanswered : ErasedAnswers.Answered);
         }
 
         tables.Put(key, (IMessage?)lane ?? item);

@@ -129,7 +129,7 @@ internal static class HeldCalls
         if (OwedQueues.IsOfEntities(item.Queue))
         {
             bool isHarmless = item.Call.Message?.Name == StepItems.ProbeMessage;
-            bool isTooOld = AgeOfRepeat(item, context.Time) >= Receipts.KeyLifetimeMs;
+            bool isTooOld = AgeOfRepeat(item, context.Time) >= ReceiptRules.KeyLifetimeMs;
             return (isInDoubt || isTooOld) && !isHarmless && LeavesPutBack(tables, machineVersion, entity, item);
         }
 

@@ -57,7 +57,7 @@ internal sealed class Lanes(EntityTables tables)
         tables.Queues.Count(item, 1);
         if (context.MachineVersion >= EntityVersions.Release06)
         {
-            HeadStart.ExpectMarks(tables, item.HeadStartMs, context.MachineVersion);
+            ShardHeadStarts.ExpectMarks(tables, item.HeadStartMs, context.MachineVersion);
         }
 
         byte[] key = OwedKeys.Lane(entity, item);

@@ -143,7 +143,7 @@ internal sealed class LetterChange(
 
     /// <summary>A message whose receiver has answered that it cannot know has no time of sending any more.</summary>
     private static bool IsBeyondReceipts(DeadRow dead, LogTime now) =>
-        dead.IsInDoubt && dead.Item.SentAt + Receipts.KeyLifetimeMs < now.UnixMilliseconds;
+        dead.IsInDoubt && dead.Item.SentAt + ReceiptRules.KeyLifetimeMs < now.UnixMilliseconds;
 
     private void Drop(ReadOnlySpan<byte> entity, OwedItem item)
     {
@@ -158,7 +158,7 @@ internal sealed class LetterChange(
     private void Requeue(ReadOnlySpan<byte> entity, DeadRow dead, bool isForced, ulong order)
     {
         OwedItem former = dead.Item.Queue == OwedQueues.Periods ? PeriodRecords.ToFiring(dead.Item) : dead.Item;
-        ulong headStart = HeadStart.Of(tables, former, context.Time);
+        ulong headStart = ShardHeadStarts.Of(tables, former, context.Time);
 
         // Whoever forces a held job has decided about its calls. A shard without the upgrade may have a replica of release 0.5.0.
         bool endsDoubt = isForced && dead.IsInDoubt && tables.Catalog.KeysUpgrade is not null;
@@ -197,7 +197,7 @@ internal sealed class LetterChange(
     {
         byte[] prefix = OwedKeys.Dead(EffectIds.Encode(id).Span, []);
         List<byte[]> keys = [];
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix)); row.MoveNext();)
         {
             keys.Add(row.Key.ToArray());
         }
@@ -208,7 +208,7 @@ internal sealed class LetterChange(
     /// <param name="last">Null if no row follows those that are returned.</param>
     private List<byte[]> KeysAfter(EffectId? after, out EffectId? last)
     {
-        byte[] from = after is { } id ? EntityKeys.After(OwedKeys.Dead(EffectIds.Encode(id).Span, [])) : OwedKeys.Dead([], []);
+        byte[] from = after is { } id ? KeyBounds.After(OwedKeys.Dead(EffectIds.Encode(id).Span, [])) : OwedKeys.Dead([], []);
         List<byte[]> keys = [];
         int bytes = 0;
         for (StoreCursor row = tables.Store.Scan(from, [(byte)EntityTable.DeadLetters + 1]); row.MoveNext(); bytes += row.Value.Length)

@@ -78,14 +78,14 @@ internal static class LetterOrder
     public static bool HasLetters(EntityTables tables, ReadOnlySpan<byte> entity, ulong series, int count)
     {
         byte[] prefix = PrefixOfSeries(entity, series);
-        StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix));
+        StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix));
         return Enumerable.Range(0, count).All(_ => row.MoveNext());
     }
 
     /// <summary>The first letter of an order behind a place; null if there is none.</summary>
     public static (ulong Place, byte[] Id)? FindNext(EntityTables tables, byte[] prefix, ulong after)
     {
-        StoreCursor row = tables.Store.Scan([.. prefix, .. Bytes(after + 1)], EntityKeys.After(prefix));
+        StoreCursor row = tables.Store.Scan([.. prefix, .. Bytes(after + 1)], KeyBounds.After(prefix));
         return row.MoveNext() ? (BinaryPrimitives.ReadUInt64BigEndian(row.Key[prefix.Length..]), row.Value.ToArray()) : null;
     }
 

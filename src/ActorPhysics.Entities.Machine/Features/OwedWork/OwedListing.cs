@@ -80,7 +80,7 @@ internal static class OwedListing
     public static IEnumerable<OwedItem> ReadPendingOf(EntityTables tables, ByteString entity)
     {
         byte[] prefix = EntityKeys.Owned(EntityTable.Lanes, entity.Span, []);
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix)); row.MoveNext();)
         {
             foreach (OwedItem item in ItemsOf(tables, row.Key.ToArray()))
             {

@@ -14,17 +14,7 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class Questions
 {
-    private const string LatePrefix = "LateAnswer<";
-
     public static bool IsQuestion(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.AnswerToken: not 0 };
-
-    /// <summary>The name of the message that answers a request.</summary>
-    public static string AnswerName(string request) => $"Answer<{request}>";
-
-    /// <summary>The name of the message that brings a reply after the time-out.</summary>
-    public static string LateAnswerName(string request) => $"{LatePrefix}{request}>";
-
-    public static bool IsLateAnswer(Message message) => message.Answer is not null && message.Name.StartsWith(LatePrefix, StringComparison.Ordinal);
 
     public static Settlement SettlementOf(CallReply reply) =>
         new() { Answer = AnswerOf(reply), IsRefusedByErased = KeptLetters.IsRefusalOfErased(reply) };
@@ -45,7 +35,7 @@ internal static class Questions
     public static Message MessageOf(OwedItem question, ServiceAnswer answer)
     {
         answer.Entity = AskedBy(question);
-        return Sends.WithAnswer(question.Call.Message, AnswerName(question.Call.Message.Name), answer);
+        return Sends.WithAnswer(question.Call.Message, AnswerNames.AnswerName(question.Call.Message.Name), answer);
     }
 
     /// <param name="answers">Is queued once it has all answers.</param>
@@ -127,14 +117,14 @@ internal static class Questions
         {
             reply.Entity = AskedBy(item);
             Message request = item.Call.Message;
-            OwedItem late = Sends.AnswerItem(tables, context, entity, item, Sends.WithAnswer(request, LateAnswerName(request.Name), reply));
+            OwedItem late = Sends.AnswerItem(tables, context, entity, item, Sends.WithAnswer(request, AnswerNames.LateAnswerName(request.Name), reply));
             late.Id = EffectIds.OfLateAnswer(item.Id);
             Sends.QueueAnswer(tables, context, entity, item, late);
         }
     }
 
     public static byte[] GatherKeyOf(ReadOnlySpan<byte> entity, ulong gather) =>
-        EntityKeys.Owned(EntityTable.Gathers, entity, StreamKeys.Number((long)gather));
+        EntityKeys.Owned(EntityTable.Gathers, entity, SortableNumber.Bytes((long)gather));
 
     private static string AskedBy(OwedItem question)
     {
@@ -164,7 +154,7 @@ internal static class Questions
             part.Answer.Failure = $"The request took effect, but all replies together have more than {EntityRequests.MaxValueBytes} bytes.";
         }
 
-        ulong headStart = HeadStart.Of(tables, question, context.Time);
+        ulong headStart = ShardHeadStarts.Of(tables, question, context.Time);
         if (gather.HasDoubts && HeadStart.DoubtOf(headStart) is not KeyDoubt.None and var doubt)
         {
             gather.Doubts = HeadStart.Combine(gather.Doubts, HeadStart.InDoubt(doubt, HeadStart.LengthOf(headStart)));
@@ -174,7 +164,7 @@ internal static class Questions
         gather.Item.MayBeLost |= question.MayBeLost;
         gather.Item.NeedsEntity |= question.NeedsEntity;
         gather.ReplyBytes += part.Answer.Body.Length;
-        tables.Put([.. key, .. StreamKeys.Number(question.GatherPlace)], part);
+        tables.Put([.. key, .. SortableNumber.Bytes(question.GatherPlace)], part);
         if (--gather.Missing > 0)
         {
             tables.Put(key, gather);
@@ -182,12 +172,12 @@ internal static class Questions
         }
 
         OwedItem answers = gather.Item;
-        for (StoreCursor row = tables.Store.Scan([.. key, 0], EntityKeys.After(key)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan([.. key, 0], KeyBounds.After(key)); row.MoveNext();)
         {
             answers.Call.Message.Parts.Add(Message.Parser.ParseFrom(row.Value));
         }
 
-        tables.Store.DeleteRange(key, EntityKeys.After(key));
+        tables.Store.DeleteRange(key, KeyBounds.After(key));
         answers.Since = context.Time.UnixMilliseconds;
         answers.HeadStartMs = HeadStart.Combine(headStart, gather.Doubts);
         answers.AfterErasure = ErasedWork.MarkOf(tables, entity, question);

@@ -14,25 +14,7 @@ internal readonly record struct RestoreHistory(ulong RestoredAt, bool IsOfLegacy
     public bool WasPutBack => PutBacks > 0;
 
     /// <summary>When the step after the entity's delay may have run before a put-back; null if it cannot have.</summary>
-    public TimeRange? FirstRunOfDelay { get; private init; }
-
-    public static RestoreHistory Read(EntityTables tables, ReadOnlySpan<byte> entity, int machineVersion, LogTime now)
-    {
-        Catalog catalog = tables.Catalog;
-        uint putBacks = PutBacksFeature.CountOf(tables, entity);
-        var history = new RestoreHistory
-        {
-            // Handlers read it off the loop, and a merge changes the catalog's own.
-            Upgrade = catalog.KeysUpgrade is { Time: > 0 } upgrade ? upgrade.Clone() : null,
-            PutBacks = putBacks,
-            FirstRunOfDelay = putBacks > 0 ? TimerRows.Find(tables, entity, StepsFeature.DelayTimer)?.FirstRun : null,
-        };
-        return catalog.RestoredClock == 0 ? history : history with
-        {
-            RestoredAt = HeadStart.FormerEnd(tables, now),
-            IsOfLegacyBackup = machineVersion < EntityVersions.Release06 || catalog.KeysUpgrade?.RestoredClock == catalog.RestoredClock,
-        };
-    }
+    public TimeRange? FirstRunOfDelay { get; init; }
 
     /// <summary>Work from a shard that had risen has no mark, although this shard may have handled it before its own rise.</summary>
     public bool MayPrecedeUpgrade(ulong headStart, ulong nowMs)

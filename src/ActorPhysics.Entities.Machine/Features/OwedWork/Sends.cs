@@ -8,18 +8,6 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>Queues the messages and calls of entities, cancels calls, and turns the end of a call into its answer.</summary>
 internal static class Sends
 {
-    public static string QueueOf(Send send) => send.HasEntity ? OwedQueues.Messages : send.Destination;
-
-    /// <summary>With the questions that an <c>AskAll</c> contains.</summary>
-    public static IEnumerable<Send> In(Outcome outcome) => outcome.Sends.SelectMany(static send => send.Questions.Append(send));
-
-    /// <summary>What tells a send from the others of its cause. Those with one label differ only by their order.</summary>
-    public static string LabelOf(Send send)
-    {
-        string label = $"{QueueOf(send)}\0{send.Entity.ToStringUtf8()}\0{send.Message.Name}";
-        return send.Subject.Length == 0 ? label : $"{label}\0about {send.Subject}";
-    }
-
     public static void Add(EntityTables tables, in ApplyContext context, ByteString sender, EntityRow row, Send send, OutcomeIds ids)
     {
         if (send.HasCancel || send.Name.Length > 0)
@@ -68,7 +56,7 @@ internal static class Sends
         in ApplyContext context, ByteString sender, Send send, ByteString id, ulong headStartMs, TimeRange? firstRun) => new()
         {
             Id = id,
-            Queue = QueueOf(send),
+            Queue = SendLabels.QueueOf(send),
             Call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message, AnswerToken = send.WantsAnswer ? 1u : 0u },
             Since = context.Time.UnixMilliseconds,
             Name = send.Name,
@@ -188,7 +176,7 @@ internal static class Sends
             Queue = OwedQueues.Messages,
             Call = new EntityCall { Key = ByteString.CopyFrom(entity), Message = answer },
             Since = context.Time.UnixMilliseconds,
-            HeadStartMs = HeadStart.Of(tables, item, context.Time),
+            HeadStartMs = ShardHeadStarts.Of(tables, item, context.Time),
             FirstRun = item.FirstRun,
             AfterErasure = ErasedWork.MarkOf(tables, entity, item),
             OutlastsErasure = item.OutlastsErasure,
@@ -197,7 +185,7 @@ internal static class Sends
         };
 
     private static OwedItem UnrecordedItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) =>
-        ItemOf(context, sender, send, ids.Next(LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
+        ItemOf(context, sender, send, ids.Next(SendLabels.LabelOf(send), send.Cause), HeadStart.Combine(ids.HeadStartMs, send.HeadStartMs), ids.FirstRun);
 
     public static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
     {
@@ -228,7 +216,7 @@ internal static class Sends
         if (follower is not null)
         {
             tables.Lanes.RemoveFollower(key, follower);
-            bool mayHaveHappened = follower.IsInherited || follower.FirstRun is not null || HeadStart.Of(tables, follower, context.Time) > 0;
+            bool mayHaveHappened = follower.IsInherited || follower.FirstRun is not null || ShardHeadStarts.Of(tables, follower, context.Time) > 0;
             Settlement end = LoggedAttempts.TakeBestEnd(follower, SettlementOf(follower, ending, mayHaveHappened));
             Conclude(tables, context, EntityKeys.EntityOf(key), follower, end);
             return;

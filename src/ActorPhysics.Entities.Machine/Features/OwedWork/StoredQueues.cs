@@ -33,7 +33,7 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
 
     public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues, INodeCapacity capacity) =>
         EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
-            ? Backpressure.FullQueueOf(commit, send => queues.Contains(Sends.QueueOf(send)) && !HasRoomUnderKey(send, capacity))
+            ? Backpressure.FullQueueOf(commit, send => queues.Contains(SendLabels.QueueOf(send)) && !HasRoomUnderKey(send, capacity))
             : null;
 
     public void Settle(in ApplyContext context, Settlements settlements) => SettleCommand.Apply(machine.Tables, context, settlements);

@@ -28,7 +28,7 @@ internal static class ExportedGathers
                 whole.Parts.Add(ExportedRequests.ToExported(entity, question));
                 whole.Parts[^1].Send.HeadStartMs = headStarts.Of(tables, question);
             }
-            else if (tables.Find([.. key, .. StreamKeys.Number(place)], Message.Parser) is { } answer)
+            else if (tables.Find([.. key, .. SortableNumber.Bytes(place)], Message.Parser) is { } answer)
             {
                 whole.Parts.Add(new AwaitedWork { Id = whole.Id, Send = new Send { Entity = entity, Message = answer } });
             }
@@ -57,7 +57,7 @@ internal static class ExportedGathers
         {
             if (!parts[place].Send.WantsAnswer)
             {
-                write.Tables.Put([.. key, .. StreamKeys.Number(place)], parts[place].Send.Message);
+                write.Tables.Put([.. key, .. SortableNumber.Bytes(place)], parts[place].Send.Message);
                 continue;
             }
 

@@ -26,13 +26,13 @@ internal readonly record struct ExportedHeadStarts(int MachineVersion, LogTime T
 
         ulong marks = HeadStart.PutBackMark | (IsOfUpgradedShard(exported) ? 0 : HeadStart.LegacyMark);
         ulong headStart = HeadStart.Trim(HeadStart.Combine(overdueMs, exported) | marks);
-        HeadStart.ExpectMarks(tables, headStart, context.MachineVersion);
+        ShardHeadStarts.ExpectMarks(tables, headStart, context.MachineVersion);
         return headStart;
     }
 
-    public ulong Of(EntityTables tables, TimerRow timer) => ToExported(HeadStart.Of(tables, timer, Time));
+    public ulong Of(EntityTables tables, TimerRow timer) => ToExported(ShardHeadStarts.Of(tables, timer, Time));
 
-    public ulong Of(EntityTables tables, OwedItem item) => ToExported(HeadStart.Of(tables, item, Time));
+    public ulong Of(EntityTables tables, OwedItem item) => ToExported(ShardHeadStarts.Of(tables, item, Time));
 
     private ulong ToExported(ulong headStart) => MachineVersion >= EntityVersions.Release06
         ? HeadStart.Trim(headStart) | HeadStart.PutBackMark

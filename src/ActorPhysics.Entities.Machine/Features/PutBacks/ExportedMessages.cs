@@ -24,7 +24,7 @@ internal static class ExportedMessages
             work.Send.HeadStartMs = headStarts.Of(tables, item);
             bytes += work.CalculateSize();
             bool fits = bytes <= ExportedRequests.MaxBytes && contents.Sent.Count < EntityRequests.MaxPageRows;
-            if (fits && item.HeldAs.IsEmpty && item.Since + Receipts.KeyLifetimeMs > nowMs && ErasedWork.MarkOf(tables, entity.Span, item) == 0)
+            if (fits && item.HeldAs.IsEmpty && item.Since + ReceiptRules.KeyLifetimeMs > nowMs && ErasedWork.MarkOf(tables, entity.Span, item) == 0)
             {
                 contents.Sent.Add(work);
             }
@@ -41,11 +41,11 @@ internal static class ExportedMessages
     public static IEnumerable<ByteString> FindDeletedSenders(EntityTables tables, ByteString prefix)
     {
         byte[] from = [(byte)EntityTable.Lanes, .. prefix.Span];
-        byte[] end = EntityKeys.After(from);
+        byte[] end = KeyBounds.After(from);
         while (tables.Store.Scan(from, end) is var lane && lane.MoveNext())
         {
             ByteString sender = ByteString.CopyFrom(EntityKeys.EntityOf(lane.Key));
-            from = EntityKeys.After(EntityKeys.Owned(EntityTable.Lanes, sender.Span, []));
+            from = KeyBounds.After(EntityKeys.Owned(EntityTable.Lanes, sender.Span, []));
             if (tables.Rows.ReadHead(sender.Span).Version == 0)
             {
                 yield return sender;

@@ -186,7 +186,7 @@ internal static class ExportedRequests
             ? !item.IsAnswered
             : item.Queue == OwedQueues.Messages && item.Call.Key == entity
                 && Receipts.Find(tables, entity.Span, EffectIds.ReceiptOf(item).Span) is not { Reply.Kind: ReplyKind.Done };
-        return comesBack && !item.IsUndone && ErasedWork.MarkOf(tables, entity.Span, item) <= (isRevived ? ErasedWork.Answered : 0);
+        return comesBack && !item.IsUndone && ErasedWork.MarkOf(tables, entity.Span, item) <= (isRevived ? ErasedAnswers.Answered : 0);
     }
 
     public static AwaitedWork ToExported(ByteString entity, OwedItem item)

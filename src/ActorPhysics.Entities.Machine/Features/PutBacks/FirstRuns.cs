@@ -40,14 +40,14 @@ internal static class FirstRuns
         }
 
         string? name = outcome.Timers.FirstOrDefault(static each => each.KeepsCause)?.Name
-            ?? (outcome.Origin is { Caller: 0 } && EndsWait(outcome) ? StepsFeature.DelayTimer : null);
+            ?? (outcome.Origin is { Caller: 0 } && EndsWait(outcome) ? StepItems.DelayTimer : null);
         TimeRange? taken = name is null ? null : TimerRows.Find(tables, entity, name)?.FirstRun;
         return taken is null || handled is null ? taken ?? handled : Between(Math.Min(taken.From, handled.From), Math.Max(taken.To, handled.To));
     }
 
     /// <summary>Whether it removes the delay of a step, and has work whose ids derive from the wait.</summary>
     private static bool EndsWait(Outcome outcome) =>
-        (outcome.Deleted || outcome.Erases || outcome.Timers.Any(static timer => timer.Name == StepsFeature.DelayTimer))
+        (outcome.Deleted || outcome.Erases || outcome.Timers.Any(static timer => timer.Name == StepItems.DelayTimer))
         && (outcome.Sends.Any(static send => !send.Cause.IsEmpty) || outcome.Timers.Any(static timer => !timer.Cause.IsEmpty));
 
     private static TimeRange? Between(ulong from, ulong to) => from <= to ? new TimeRange { From = from, To = to } : null;

@@ -77,7 +77,7 @@ internal sealed class KeptRepeatsFeature : Feature
         }
 
         List<(byte[] Key, OwedItem Item)> kept = [];
-        StoreCursor row = tables.Store.Scan([.. pending, 0], EntityKeys.After(pending[..^sizeof(ulong)]));
+        StoreCursor row = tables.Store.Scan([.. pending, 0], KeyBounds.After(pending[..^sizeof(ulong)]));
         bool hasMore;
         for (int bytes = 0; (hasMore = row.MoveNext() && ClockOf(row.Key) <= order.Through) && kept.Count < RowsPerStep && bytes < BytesPerStep;)
         {
@@ -115,7 +115,7 @@ internal sealed class KeptRepeatsFeature : Feature
             ReadOnlySpan<byte> sender = EntityKeys.EntityOf(row.Key);
             ReadOnlySpan<byte> receiver = row.Key[(sender.Length + 2)..^(1 + sizeof(ulong))];
             page.Pairs.Add(new RepeatPair { Sender = ByteString.CopyFrom(sender), Receiver = ByteString.CopyFrom(receiver) });
-            next = EntityKeys.After(row.Key[..^sizeof(ulong)]);
+            next = KeyBounds.After(row.Key[..^sizeof(ulong)]);
         }
 
         return page;
@@ -137,7 +137,7 @@ internal sealed class KeptRepeatsFeature : Feature
         }
 
         List<byte[]> keys = [];
-        StoreCursor row = step.Tables.Store.Scan(step.Rest.NextRepeat.Span, EntityKeys.After(PrefixOf(step.Entity)));
+        StoreCursor row = step.Tables.Store.Scan(step.Rest.NextRepeat.Span, KeyBounds.After(PrefixOf(step.Entity)));
         bool hasMore;
         while ((hasMore = row.MoveNext()) && keys.Count < RowsPerStep)
         {
@@ -183,7 +183,7 @@ internal sealed class KeptRepeatsFeature : Feature
         tables.Put(key, row);
 
         // Rows expire together, so that few entries of time are logged for them.
-        ulong expiry = (((context.Time.UnixMilliseconds + Receipts.KeyLifetimeMs) / ExpiryStepMs) + 1) * ExpiryStepMs;
+        ulong expiry = (((context.Time.UnixMilliseconds + ReceiptRules.KeyLifetimeMs) / ExpiryStepMs) + 1) * ExpiryStepMs;
         byte[] timed = EntityKeys.Timed(EntityTable.RepeatExpiries, expiry, sender, key.AsSpan(sender.Length + 2));
         if (!tables.Store.TryGet(timed, out _))
         {
@@ -194,7 +194,7 @@ internal sealed class KeptRepeatsFeature : Feature
     private static byte[] PrefixOf(ReadOnlySpan<byte> sender) => EntityKeys.Owned(EntityTable.KeptRepeats, sender, []);
 
     private static byte[] KeyOf(ReadOnlySpan<byte> sender, ReadOnlySpan<byte> receiver, ulong clock) =>
-        [.. PrefixOf(sender), .. receiver, 0, .. StreamKeys.Number((long)clock)];
+        [.. PrefixOf(sender), .. receiver, 0, .. SortableNumber.Bytes((long)clock)];
 
     private static ulong ClockOf(ReadOnlySpan<byte> key) => BinaryPrimitives.ReadUInt64BigEndian(key[^sizeof(ulong)..]);
 }

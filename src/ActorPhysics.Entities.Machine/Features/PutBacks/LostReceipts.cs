@@ -27,7 +27,7 @@ internal static class LostReceipts
     public static bool IsDiscarded(EntityTables tables, ReadOnlySpan<byte> entity, ulong stateClock)
     {
         ulong time = stateClock >> StreamRequests.ClockCounterBits;
-        bool mayHaveExpiredHere = time > tables.Catalog.RestoredAt + ClockSkew.MaxMs && time + Receipts.KeyLifetimeMs < tables.Horizon;
+        bool mayHaveExpiredHere = time > tables.Catalog.RestoredAt + ClockSkew.MaxMs && time + ReceiptRules.KeyLifetimeMs < tables.Horizon;
         return tables.Catalog.RestoredClock != 0 && stateClock > 1 && !mayHaveExpiredHere && !IsOfThisHistory(tables, entity, stateClock);
     }
 
@@ -37,14 +37,14 @@ internal static class LostReceipts
     /// </summary>
     public static ulong FirstTimeOf(EntityTables tables, ReadOnlySpan<byte> sender, OwedItem item, LogTime now)
     {
-        ulong headStart = HeadStart.Of(tables, item, now);
+        ulong headStart = ShardHeadStarts.Of(tables, item, now);
         ulong ageMs = HeadStart.IsOfPutBack(headStart) ? 0 : HeadStart.LengthOf(headStart);
         if (ageMs == 0 || item.IsInherited || item.Call.Message is null or { Name: ['$', ..] } or { StepTag: not 0, Answer: not null })
         {
             return 0;
         }
 
-        ulong due = new LogTime(HeadStart.FormerEnd(tables, now)).MillisecondsSince(new LogTime(ageMs + ClockSkew.MaxMs));
+        ulong due = new LogTime(ShardHeadStarts.FormerEnd(tables, now)).MillisecondsSince(new LogTime(ageMs + ClockSkew.MaxMs));
         return Math.Max(due, TimeOfLineBefore(tables, sender, item) + 1);
     }
 
@@ -67,7 +67,7 @@ internal static class LostReceipts
     {
         byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, "m"u8);
         int examined = 0;
-        for (StoreCursor receipt = tables.Store.Scan(prefix, EntityKeys.After(prefix)); receipt.MoveNext();)
+        for (StoreCursor receipt = tables.Store.Scan(prefix, KeyBounds.After(prefix)); receipt.MoveNext();)
         {
             if (Receipt.Parser.ParseFrom(receipt.Value).HandledAt.Contains(stateClock))
             {

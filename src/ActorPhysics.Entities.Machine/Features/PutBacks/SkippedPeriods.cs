@@ -119,7 +119,7 @@ internal static class SkippedPeriods
         if (After(tables, context, entity, timer, outcome: null) is { } skipped)
         {
             firing.HeadStartMs = HeadStart.Combine(firing.HeadStartMs, HeadStart.InDoubt(KeyDoubt.Order, skipped.To - skipped.From));
-            HeadStart.ExpectMarks(tables, firing.HeadStartMs, context.MachineVersion);
+            ShardHeadStarts.ExpectMarks(tables, firing.HeadStartMs, context.MachineVersion);
             NoteRoot(tables, entity, firing.Id);
         }
     }
@@ -157,7 +157,7 @@ internal static class SkippedPeriods
         TimeRange? lost = ids.FirstRun;
         if (!HeadStart.IsOfPutBack(ids.HeadStartMs) && write.Tables.Catalog.RestoredClock != 0)
         {
-            ulong end = HeadStart.FormerEnd(write.Tables, write.Context.Time);
+            ulong end = ShardHeadStarts.FormerEnd(write.Tables, write.Context.Time);
             lost = Join(lost, Between(end - Math.Min(end, HeadStart.LengthOf(ids.HeadStartMs)), end));
         }
 
@@ -179,7 +179,7 @@ internal static class SkippedPeriods
     /// <summary>For how long a repeating timer may have gone on after its due time; 0 for any other.</summary>
     private static ulong LostSinceDue(EntityTables tables, TimerRow timer, LogTime now) => timer is { PeriodMs: 0, Schedule: null }
         ? 0
-        : Math.Min(HeadStart.LengthOf(HeadStart.Of(tables, timer, now)), now.MillisecondsSince(new LogTime(timer.Due)));
+        : Math.Min(HeadStart.LengthOf(ShardHeadStarts.Of(tables, timer, now)), now.MillisecondsSince(new LogTime(timer.Due)));
 
     private static void NoteRoot(EntityTables tables, ReadOnlySpan<byte> entity, ByteString firing)
     {

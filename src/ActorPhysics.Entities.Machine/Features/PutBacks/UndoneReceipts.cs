@@ -44,7 +44,7 @@ internal static class UndoneReceipts
     {
         ulong clock = PutBacksFeature.Find(tables, entity)?.UndoneReceipts.LastOrDefault()?.To ?? 1;
         byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, "m"u8);
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix)); row.MoveNext();)
         {
             clock = Math.Max(clock, Receipt.Parser.ParseFrom(row.Value).HandledAt.LastOrDefault());
         }
@@ -58,7 +58,7 @@ internal static class UndoneReceipts
         IList<ClockRange> repairs = PutBacksFeature.Find(tables, entity)?.UndoneReceipts ?? [];
         byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, "m"u8);
         int examined = 0;
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix)); row.MoveNext();)
         {
             if (++examined > MaxExamined || Receipt.Parser.ParseFrom(row.Value).HandledAt.Any(clock => clock > stateClock && !Lacks(repairs, clock)))
             {

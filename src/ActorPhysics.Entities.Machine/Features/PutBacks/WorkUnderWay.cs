@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal static class WorkUnderWay
 {
-    private static readonly string StartedMessage = Questions.AnswerName(StepItems.StartMessage);
+    private static readonly string StartedMessage = AnswerNames.AnswerName(StepItems.StartMessage);
 
     /// <summary>Call after the line's timers are set, and before its requests are queued.</summary>
     public static void Undo(in EntityWrite write, PutBack back, PutBackRow row, bool hasStagedTimers)

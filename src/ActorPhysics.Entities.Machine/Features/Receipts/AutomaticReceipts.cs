@@ -14,12 +14,12 @@ internal static class AutomaticReceipts
     public const byte OfWork = (byte)'w';
 
     // A consumer can be stuck, and a dead letter can wait, for far longer than a day. This decides replicated state.
-    private const ulong WorkLifetimeMs = 30 * Receipts.KeyLifetimeMs;
+    private const ulong WorkLifetimeMs = 30 * ReceiptRules.KeyLifetimeMs;
 
     public static ulong LifetimeOf(ReadOnlySpan<byte> receipt, int machineVersion) =>
         machineVersion >= EntityVersions.Release07 && IsOfWork(receipt)
             ? WorkLifetimeMs
-            : Receipts.KeyLifetimeMs;
+            : ReceiptRules.KeyLifetimeMs;
 
     /// <summary>
     /// Whether a step that has changed nothing runs again in a repeat. An HTTP client must get its first answer again,

@@ -12,9 +12,6 @@ namespace ActorPhysics.Entities.Machine;
 internal static class Receipts
 {
     public const ulong CallLifetimeMs = 10 * 60_000;
-    public const ulong KeyLifetimeMs = 24 * 60 * 60_000;
-
-    public const string ErasedRefusal = "The request was refused, and the reason has been erased.";
 
     // Fewer bytes of old replies stay in an entity's row until its next change.
     private const int SweptFromBytes = 256;
@@ -47,7 +44,7 @@ internal static class Receipts
             return reply;
         }
 
-        ulong expiry = origin.SentAt + (origin.Caller == 0 ? KeyLifetimeMs : CallLifetimeMs);
+        ulong expiry = origin.SentAt + (origin.Caller == 0 ? ReceiptRules.KeyLifetimeMs : CallLifetimeMs);
         bool mayBeForgotten = origin.SentAt != 0 && expiry < tables.HorizonFor(origin.SentAt);
         return mayBeForgotten || origin.Sequence <= caller?.CompletedThrough
             ? new CallReply { Kind = ReplyKind.TooOld, Time = Math.Max(tables.Horizon, tables.Catalog.RewoundAt) }
@@ -179,7 +176,7 @@ internal static class Receipts
             {
                 tables.Store.Delete(EntityKeys.Owned(EntityTable.Receipts, entity, receipt));
                 // The files keep a transaction's result, and a later erasure finds no link to it.
-                tables.Removals += EntityRequests.IsInternal(entity) ? 1 : 0;
+                tables.Removals += EntityEnvelope.IsInternal(entity) ? 1 : 0;
                 continue;
             }
 

@@ -52,7 +52,7 @@ internal sealed class ReceiptsFeature : Feature
         ulong before = step.Clock;
         byte[] prefix = ReceiptsOf(step.Entity);
         List<(byte[] Key, Receipt Receipt)> rows = [];
-        StoreCursor cursor = tables.Store.Scan(step.Rest.NextReceipt.Span, EntityKeys.After(prefix));
+        StoreCursor cursor = tables.Store.Scan(step.Rest.NextReceipt.Span, KeyBounds.After(prefix));
         bool hasMore;
         while ((hasMore = cursor.MoveNext()) && rows.Count < ErasuresFeature.RowsPerStep)
         {
@@ -75,7 +75,7 @@ internal sealed class ReceiptsFeature : Feature
     }
 
     private static CallReply Erased(CallReply reply) =>
-        new(reply) { Json = ByteString.Empty, Reason = reply.Kind == ReplyKind.Done ? "" : Receipts.ErasedRefusal, Caller = null, IsErased = true };
+        new(reply) { Json = ByteString.Empty, Reason = reply.Kind == ReplyKind.Done ? "" : ReceiptRules.ErasedRefusal, Caller = null, IsErased = true };
 
     private static byte[] ReceiptsOf(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Receipts, entity, []);
 }

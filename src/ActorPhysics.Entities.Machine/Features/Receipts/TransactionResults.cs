@@ -16,7 +16,7 @@ namespace ActorPhysics.Entities.Machine;
 internal static class TransactionResults
 {
     // These decide replicated state, so they cannot change.
-    public const ulong LinkLifetimeMs = 2 * Receipts.KeyLifetimeMs;
+    public const ulong LinkLifetimeMs = 2 * ReceiptRules.KeyLifetimeMs;
     private const int SweptPerStep = 1024;
     private const string OrderName = "$erase-result";
 
@@ -24,51 +24,26 @@ internal static class TransactionResults
     private const ulong IdleStepMs = 60_000;
     private const ulong BusyStepMs = 1000;
 
-    public static ReadOnlySpan<byte> Prefix => "$transaction/"u8;
-
-    /// <summary>Where all receipts of one key are stored. No entity type has such a name.</summary>
-    public static ByteString KeyOf(ByteString receipt) => ByteString.CopyFrom([.. Prefix, .. receipt.Span]);
-
-    /// <summary>Whether a result can say anything about a person.</summary>
-    public static bool HasData(CallReply reply) => reply.Kind == ReplyKind.Refused
-        || (reply.Json.Span.TrimEnd(" \t\r\n"u8) is { IsEmpty: false } json
-            && !json.SequenceEqual("null"u8) && !json.SequenceEqual("true"u8) && !json.SequenceEqual("false"u8));
-
-    /// <summary>The outcome that gives an entity a link.</summary>
-    /// <param name="unique">A key may be used again while its former links last.</param>
-    public static Outcome OutcomeOf(ResultLink link, ulong unique) => new()
-    {
-        Origin = new Origin
-        {
-            Receipt = ByteString.CopyFrom([(byte)'t', .. StreamKeys.Number((long)unique), .. SuffixOf(link)]),
-        },
-        Reply = new CallReply { Json = link.ToByteString() },
-    };
-
-    /// <summary>A link lasts twice as long as its result, so its name says which kind of key that has.</summary>
-    private static ReadOnlySpan<byte> SuffixOf(ResultLink link) =>
-        link.Shared.Span is [AutomaticReceipts.OfWork, ..] ? link.Shared.Span[..1] : [];
-
     public static bool IsLink(ReadOnlySpan<byte> receipt, in ApplyContext context) =>
         receipt is [(byte)'t', ..] && context.MachineVersion >= EntityVersions.Release05;
 
     /// <summary>Queues a message to the shard of the result.</summary>
     public static void OrderErasure(in ErasureStep step, ByteString link)
     {
-        if (GeneratedMessages.TryParse(ResultLink.Parser, link.Span, out ResultLink? result) && EntityRequests.IsKey(KeyOf(result.Shared).Span))
+        if (GeneratedMessages.TryParse(ResultLink.Parser, link.Span, out ResultLink? result) && EntityRequests.IsKey(ReceiptRules.KeyOfTransaction(result.Shared).Span))
         {
             step.Tables.Lanes.Add(step.Context, step.Entity, new OwedItem
             {
                 Id = EffectIds.OfClock(step.Tables.Clock, result.Shared.ToStringUtf8()),
                 Queue = OwedQueues.Messages,
-                Call = new EntityCall { Key = KeyOf(result.Shared), Message = new Message { Name = OrderName, Json = link } },
+                Call = new EntityCall { Key = ReceiptRules.KeyOfTransaction(result.Shared), Message = new Message { Name = OrderName, Json = link } },
                 Since = step.Context.Time.UnixMilliseconds,
-                AfterErasure = ErasedWork.Unanswered,
+                AfterErasure = ErasedAnswers.Unanswered,
             });
         }
     }
 
-    public static bool IsOrder(EntityCall call) => call.Key.Span.StartsWith(Prefix) && call.Message.Name == OrderName;
+    public static bool IsOrder(EntityCall call) => call.Key.Span.StartsWith(ReceiptRules.TransactionPrefix) && call.Message.Name == OrderName;
 
     /// <summary>The field that a reply does not use says whose key it is, and stays.</summary>
     public static Verdict Erase(EntityTables tables, in ApplyContext context, ByteString key, ResultLink link)
@@ -85,7 +60,7 @@ internal static class TransactionResults
             {
                 receipt.Reply = reply.Kind == ReplyKind.Done
                     ? new CallReply(reply) { Json = ByteString.Empty, IsErased = true }
-                    : new CallReply(reply) { Reason = Receipts.ErasedRefusal, IsErased = true };
+                    : new CallReply(reply) { Reason = ReceiptRules.ErasedRefusal, IsErased = true };
                 tables.Put(row, receipt);
             }
         }
@@ -98,7 +73,7 @@ internal static class TransactionResults
     /// <summary>Call for each new receipt.</summary>
     public static void NoteStored(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, CallReply reply, ulong expiry)
     {
-        if (context.MachineVersion >= EntityVersions.Release05 && entity.StartsWith(Prefix) && HasData(reply)
+        if (context.MachineVersion >= EntityVersions.Release05 && entity.StartsWith(ReceiptRules.TransactionPrefix) && ReceiptRules.HasData(reply)
             && expiry > tables.Catalog.ResultsUntil)
         {
             // The margin spares most transactions a write of the catalog.

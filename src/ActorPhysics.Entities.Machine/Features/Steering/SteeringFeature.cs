@@ -51,7 +51,7 @@ internal sealed class SteeringFeature : Feature
     {
         byte[] prefix = EntityKeys.Owned(EntityTable.Lanes, entity, []);
         List<byte[]> keys = [];
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); keys.Count < MaxLanesRetried && row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix)); keys.Count < MaxLanesRetried && row.MoveNext();)
         {
             keys.Add(row.Key.ToArray());
         }

@@ -101,7 +101,7 @@ internal sealed class StepRequestLog(EntityWrite write, bool isOfClient)
         string target = send.Message is { Name: StepItems.StartMessage, Parts: [var request, ..] }
             ? $"{Encoding.UTF8.GetString(EntityRequests.TypeOf(send.Entity.Span))}\0{request.Name}"
             : $"{send.Entity.ToStringUtf8()}\0{send.Message.Name}";
-        return XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{Sends.QueueOf(send)}\0{target}\0{subject}"));
+        return XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{SendLabels.QueueOf(send)}\0{target}\0{subject}"));
     }
 
     /// <summary>0 if the request has a subject, which says what it is.</summary>

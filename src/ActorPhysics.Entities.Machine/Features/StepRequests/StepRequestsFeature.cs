@@ -88,7 +88,7 @@ internal sealed class StepRequestsFeature : Feature
     private static ByteString RemoveRows(in ErasureStep step)
     {
         List<byte[]> erased = [];
-        StoreCursor cursor = step.Tables.Store.Scan(step.Rest.NextStepRequest.Span, EntityKeys.After(StepRequestKeys.PrefixOf(step.Entity)));
+        StoreCursor cursor = step.Tables.Store.Scan(step.Rest.NextStepRequest.Span, KeyBounds.After(StepRequestKeys.PrefixOf(step.Entity)));
         bool hasMore;
         for (int rows = 0; (hasMore = cursor.MoveNext()) && rows < ErasuresFeature.RowsPerStep; rows++)
         {

@@ -43,7 +43,7 @@ internal static class StepTargets
         var page = new StepTargetPage();
         byte[] prefix = StepRequestKeys.PrefixOf(entity);
         byte[] first = StepRequestKeys.NameOfReceiver(hash: 0);
-        StoreCursor row = tables.Store.Scan(KeyOf(entity, from.SequenceCompareTo(first) > 0 ? from : first), EntityKeys.After(prefix));
+        StoreCursor row = tables.Store.Scan(KeyOf(entity, from.SequenceCompareTo(first) > 0 ? from : first), KeyBounds.After(prefix));
         while (row.MoveNext())
         {
             ReadOnlySpan<byte> name = row.Key[prefix.Length..];
@@ -62,7 +62,7 @@ internal static class StepTargets
 
     private static void AddReceivers(in EntityWrite write, Outcome outcome)
     {
-        foreach (Send send in Sends.In(outcome))
+        foreach (Send send in SendLabels.In(outcome))
         {
             if (send is { HasEntity: true, Message.Name: not ['$', ..] } && send.Entity != write.Key)
             {

@@ -35,7 +35,7 @@ internal static class UnrecordedHistory
         if (unread > 0 || wasDeleted)
         {
             // An event may stand for several steps, and the run that deletes a process records none.
-            steps += unread + StepsFeature.MaxStepsInRow;
+            steps += unread + StepItems.MaxStepsInRow;
         }
 
         return steps == 0 ? left : new UnrecordedSteps
@@ -74,5 +74,5 @@ internal static class UnrecordedHistory
         outcome.Sends.Select(static send => send.HeadStartMs).Concat(outcome.Timers.Select(static timer => timer.HeadStartMs))
             .Any(static headStart => HeadStart.DoubtOf(headStart).HasFlag(KeyDoubt.Release));
 
-    private static int StepsIn(Message happened) => happened.Name == StepsFeature.EnteredEvent ? StepJson.CountSteps(happened.Json.Span) : 0;
+    private static int StepsIn(Message happened) => happened.Name == StepItems.EnteredEvent ? StepJson.CountSteps(happened.Json.Span) : 0;
 }

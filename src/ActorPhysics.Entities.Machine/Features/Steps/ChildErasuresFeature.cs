@@ -85,7 +85,7 @@ internal sealed class ChildErasuresFeature : Feature
             Queue = OwedQueues.Messages,
             Call = new EntityCall { Key = child, Message = order },
             Since = step.Context.Time.UnixMilliseconds,
-            AfterErasure = ErasedWork.Answered,
+            AfterErasure = ErasedAnswers.Answered,
             OutlastsErasure = true,
         };
     }
@@ -98,5 +98,5 @@ internal sealed class ChildErasuresFeature : Feature
     }
 
     private static byte[] KeyOf(ReadOnlySpan<byte> entity, ulong map) =>
-        EntityKeys.Owned(EntityTable.FormerChildren, entity, StreamKeys.Number((long)map));
+        EntityKeys.Owned(EntityTable.FormerChildren, entity, SortableNumber.Bytes((long)map));
 }

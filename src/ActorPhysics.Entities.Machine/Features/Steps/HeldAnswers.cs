@@ -14,10 +14,6 @@ internal static class HeldAnswers
     // It decides replicated state, so it cannot change.
     private const int AnswersPerPage = 64;
 
-    private static readonly ByteString Prefix = ByteString.CopyFromUtf8(StepItems.AnswersPrefix);
-
-    public static bool IsOne(Item item) => item.Key.Span.StartsWith(Prefix.Span);
-
     /// <summary>Takes the map out of the row, so that the deletion leaves its items. Null if it has none.</summary>
     public static UnsentAnswers? Detach(in EntityWrite write, AnswerRelease release)
     {
@@ -29,7 +25,7 @@ internal static class HeldAnswers
         }
 
         write.Row.Collections.Remove(map);
-        return new UnsentAnswers { Map = map, From = Prefix };
+        return new UnsentAnswers { Map = map, From = StepItems.HeldAnswerPrefix };
     }
 
     /// <summary>Call when an item has left its lane, however it has ended.</summary>
@@ -42,7 +38,7 @@ internal static class HeldAnswers
         else if (item.UnsentAnswers is { } rest)
         {
             item.UnsentAnswers = null;
-            var ids = new OutcomeIds(context, cause: null, HeadStart.Of(tables, item, context.Time), item.FirstRun);
+            var ids = new OutcomeIds(context, cause: null, ShardHeadStarts.Of(tables, item, context.Time), item.FirstRun);
             SendPage(tables, context, item.Call.Key, rest, item.AfterErasure, ids);
         }
     }
@@ -52,7 +48,7 @@ internal static class HeldAnswers
     {
         ItemPage page = ItemRows.Read(tables, entity.Span, new ReadItems { Collection = rest.Map.Id, From = rest.From, Limit = AnswersPerPage });
         List<OwedItem> answers = [];
-        foreach (Item item in page.Items.Where(IsOne))
+        foreach (Item item in page.Items.Where(StepItems.IsHeldAnswer))
         {
             // An import may have damaged it.
             if (StepItems.TryDecode(item.Value, Send.Parser) is { Message: { Name: not "", Answer: not null }, Cause.Length: EffectIds.Bytes } held)

@@ -24,16 +24,16 @@ internal static class RepeatedWaits
     public static ulong TimeOfAnswer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem request, ulong time)
     {
         bool isFetchedAnew = context.MachineVersion >= EntityVersions.Release06 && !StepsFeature.IsAnswer(request)
-            && time != request.Deadline && HeadStart.Of(tables, request, context.Time) > 0;
-        return isFetchedAnew && TimerRows.Find(tables, entity, StepsFeature.DelayTimer) is { Due: > 0 } delay && !HadFired(tables, entity, delay)
+            && time != request.Deadline && ShardHeadStarts.Of(tables, request, context.Time) > 0;
+        return isFetchedAnew && TimerRows.Find(tables, entity, StepItems.DelayTimer) is { Due: > 0 } delay && !HadFired(tables, entity, delay)
             ? Math.Min(time, delay.Due - 1)
             : time;
     }
 
     /// <summary>A repeated message whose head start is greater was first sent before the delay fell due. Null if none can overtake it.</summary>
     public static ulong? HeadStartOfDelay(EntityTables tables, ReadOnlySpan<byte> entity, LogTime now) =>
-        TimerRows.Find(tables, entity, StepsFeature.DelayTimer) is { } delay && !HadFired(tables, entity, delay)
-            ? HeadStart.LengthOf(HeadStart.Of(tables, delay, now))
+        TimerRows.Find(tables, entity, StepItems.DelayTimer) is { } delay && !HadFired(tables, entity, delay)
+            ? HeadStart.LengthOf(ShardHeadStarts.Of(tables, delay, now))
             : null;
 
     /// <summary>Whether a step's delay that has fired must wait. It decides no state.</summary>
@@ -62,12 +62,12 @@ internal static class RepeatedWaits
             return true;
         }
 
-        return isInterrupted && (requests is not [] || HeadStart.Of(tables, delay, now) > 0) && waitedMs < ChanceMsOf(tables.RowOf(entity).State);
+        return isInterrupted && (requests is not [] || ShardHeadStarts.Of(tables, delay, now) > 0) && waitedMs < ChanceMsOf(tables.RowOf(entity).State);
 
         bool IsRepeated(OwedItem request) =>
             request is { Call: { AnswerToken: not 0, Message.StepTag: not 0 }, IsAnswered: false }
             && request.Since + ClockSkew.MaxMs >= delay.SetAt
-            && HeadStart.Of(tables, request, now) > 0;
+            && ShardHeadStarts.Of(tables, request, now) > 0;
     }
 
     /// <summary>The delay's length, within the bound of the process's other waits; 0 if it has none.</summary>

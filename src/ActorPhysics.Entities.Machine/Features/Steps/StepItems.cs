@@ -1,3 +1,6 @@
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Machines;
 using System.Buffers.Text;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -39,7 +42,14 @@ internal static class StepItems
     /// <summary>Begins the key of each held answer, which is a <see cref="Send"/> without a receiver.</summary>
     public const string AnswersPrefix = "answer ";
 
-    private const int MaxShownChildren = 50;
+    public const string DelayTimer = "$step";
+
+    public const string CheckTimer = "$step-check";
+
+    public const string EnteredEvent = "$step";
+
+    /// <summary>How many steps one run may make without waiting. It decides replicated state, so it cannot change.</summary>
+    public const int MaxStepsInRow = 100;
     private const int IdentityBytesInId = 8;
 
     public static bool IsMap(string name) => name is Main or Requests or Children;
@@ -72,32 +82,7 @@ internal static class StepItems
     public static ByteString KeyOfChild(FanOutRow fanOut, RunningItem item) =>
         ByteString.CopyFromUtf8($"{fanOut.ChildType}/{IdOfChild(fanOut, item)}");
 
-    /// <summary>Adds the parent and some children. Those for which the step waits come first.</summary>
-    public static EntityDetails WithLinks(this EntityDetails details, EntityTables tables, ByteString entity)
-    {
-        StepWorkRow process = ReadProcess(tables, entity);
-        ByteString[] children =
-        [
-            .. process.FanOuts.Where(static each => each.HasChildType).SelectMany(each => each.Running.Select(item => KeyOfChild(each, item)))
-                .Union(Read(tables, entity, Children, "", MaxShownChildren + 1, Send.Parser).Select(static link => link.Entity)),
-        ];
-        details.Parent = ByteString.CopyFromUtf8(process.Parent?.Key ?? "");
-        details.Children.Add(children.Take(MaxShownChildren));
-        details.HasMoreChildren = children.Length > MaxShownChildren;
-        return details;
-    }
+    public static readonly ByteString HeldAnswerPrefix = ByteString.CopyFromUtf8(AnswersPrefix);
 
-    public static bool HasWonFanOut(EntityTables tables, ByteString entity) =>
-        ReadProcess(tables, entity).FanOuts.Any(static each => each.Phase == FanOutPhase.Won);
-
-    private static StepWorkRow ReadProcess(EntityTables tables, ByteString entity) =>
-        Read(tables, entity, Main, ProcessKey, limit: 0, StepWorkRow.Parser).FirstOrDefault() ?? new StepWorkRow();
-
-    private static IEnumerable<T> Read<T>(EntityTables tables, ByteString entity, string map, string from, int limit, MessageParser<T> parser)
-        where T : class, IMessage<T> => tables.Rows.ReadHead(entity.Span).Collections
-        .Where(each => each.Name == map)
-        .Select(each => new ReadItems { Collection = each.Id, From = ByteString.CopyFromUtf8(from), Limit = limit })
-        .SelectMany(read => ItemRows.Read(tables, entity.Span, read).Items)
-        .Select(item => TryDecode(item.Value, parser))
-        .OfType<T>();
+    public static bool IsHeldAnswer(Item item) => item.Key.Span.StartsWith(HeldAnswerPrefix.Span);
 }

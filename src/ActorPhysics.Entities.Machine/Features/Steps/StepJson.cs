@@ -44,7 +44,7 @@ internal static class StepJson
         try
         {
             var reader = new Utf8JsonReader(json);
-            return !json.IsEmpty && reader.Read() && IndexRows.TryEnter(ref reader, member) ? readValue(reader) : default;
+            return !json.IsEmpty && reader.Read() && IndexValues.TryEnter(ref reader, member) ? readValue(reader) : default;
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {

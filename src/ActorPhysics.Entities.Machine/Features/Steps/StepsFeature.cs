@@ -12,13 +12,6 @@ namespace ActorPhysics.Entities.Machine;
 /// </summary>
 internal sealed class StepsFeature : Feature
 {
-    public const string DelayTimer = "$step";
-    public const string CheckTimer = "$step-check";
-    public const string EnteredEvent = "$step";
-
-    /// <summary>How many steps one run may make without waiting. It decides replicated state, so it cannot change.</summary>
-    public const int MaxStepsInRow = 100;
-
     // It decides replicated state, so it cannot change. A further answer counts from when it is handled.
     private const int MaxAnswers = 1024;
 
@@ -26,7 +19,7 @@ internal sealed class StepsFeature : Feature
 
     public static bool IsAnswer(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.Message: { StepTag: not 0, Answer: not null } };
 
-    public static bool EntersStep(Outcome outcome) => outcome.Events.Count > 0 && outcome.Events.Any(static each => each.Name == EnteredEvent);
+    public static bool EntersStep(Outcome outcome) => outcome.Events.Count > 0 && outcome.Events.Any(static each => each.Name == StepItems.EnteredEvent);
 
     public static bool IsNoted(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
         IsAnswer(item) && NoteOf(Find(tables, entity), item) is not null;
@@ -42,13 +35,13 @@ internal sealed class StepsFeature : Feature
             ends.Answers.Insert(0, new StepAnswer { Tag = head.Call.Message.StepTag, Time = head.Since });
         }
 
-        if (TimerRows.Find(tables, entity.Span, DelayTimer) is { } delay)
+        if (TimerRows.Find(tables, entity.Span, StepItems.DelayTimer) is { } delay)
         {
             ends.DelayDue = delay.Due;
             ends.IsDelayNew = delay.Token > tables.Catalog.RestoredClock && delay.FirstRun is null;
         }
 
-        if (TimerRows.Find(tables, entity.Span, CheckTimer) is { } check)
+        if (TimerRows.Find(tables, entity.Span, StepItems.CheckTimer) is { } check)
         {
             ends.CheckSetAt = check.Token >> StreamRequests.ClockCounterBits;
         }

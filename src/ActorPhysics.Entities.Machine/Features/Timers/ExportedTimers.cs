@@ -19,7 +19,7 @@ internal static class ExportedTimers
     {
         ulong lastVoid = TimerCancellations.LastVoidToken(tables, entity.Span);
         byte[] prefix = EntityKeys.Owned(EntityTable.Timers, entity.Span, []);
-        for (StoreCursor row = tables.Store.Scan([.. prefix, .. Encoding.UTF8.GetBytes(from)], EntityKeys.After(prefix)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan([.. prefix, .. Encoding.UTF8.GetBytes(from)], KeyBounds.After(prefix)); row.MoveNext();)
         {
             TimerRow timer = TimerRow.Parser.ParseFrom(row.Value);
             if (timer.Token > lastVoid)

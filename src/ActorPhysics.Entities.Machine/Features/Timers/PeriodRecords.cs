@@ -14,16 +14,10 @@ namespace ActorPhysics.Entities.Machine;
 /// <summary>
 /// The dead letters that count the periods in which a repeating timer or a schedule has not run. Their ids sort behind
 /// all others, by type and message. See docs/design/scheduler.md.
-/// Invariant: a timer has at most <see cref="MaxLetters"/> letters of single periods, and one record for all others.
+/// Invariant: a timer has at most <see cref="PeriodLimits.MaxLetters"/> letters of single periods, and one record for all others.
 /// </summary>
 internal static class PeriodRecords
 {
-    /// <summary>It decides replicated state, so it cannot change.</summary>
-    public const int MaxLetters = 16;
-
-    /// <summary>A leader counts no more missed times of a calendar at once.</summary>
-    public const int MaxCounted = 100_000;
-
     private const int ShownFirstOfEachKind = 5;
 
     // In a key: the table and the group, then the type, the message, and the entity.
@@ -78,7 +72,7 @@ internal static class PeriodRecords
         foreach (MakeUp run in skipped.MakeUps)
         {
             var one = new OwedPeriods { Missed = 1, First = run.Due, Last = run.Due };
-            if (ReadRange(tables, own).Skip(MaxLetters - 1).Any())
+            if (ReadRange(tables, own).Skip(PeriodLimits.MaxLetters - 1).Any())
             {
                 Add(tables, write.Context, write.Entity, kind, label: "", one);
                 continue;
@@ -175,7 +169,7 @@ internal static class PeriodRecords
     {
         OwedPeriods periods = record.Periods;
         string first = ArchiveTime.Text(new LogTime(periods.First));
-        string missed = periods.Missed >= MaxCounted ? $"at least {periods.Missed} missed" : $"{periods.Missed} missed";
+        string missed = periods.Missed >= PeriodLimits.MaxCounted ? $"at least {periods.Missed} missed" : $"{periods.Missed} missed";
         string text = periods is { Missed: 1, Failed: 0 }
             ? $"It has missed the period of {first}."
             : $"{CountOf(periods)} periods from {first} to {ArchiveTime.Text(new LogTime(periods.Last))} have not run: "
@@ -197,17 +191,17 @@ internal static class PeriodRecords
 
     private static IEnumerable<byte[]> ReadKinds(EntityTables tables, byte[] scope)
     {
-        for (byte[] from = scope; tables.Store.Scan(from, EntityKeys.After(scope)) is var row && row.MoveNext();)
+        for (byte[] from = scope; tables.Store.Scan(from, KeyBounds.After(scope)) is var row && row.MoveNext();)
         {
             byte[] kind = row.Key[..KindBytes].ToArray();
-            from = EntityKeys.After(kind);
+            from = KeyBounds.After(kind);
             yield return kind;
         }
     }
 
     private static IEnumerable<(byte[] Key, DeadRow Row)> ReadRange(EntityTables tables, byte[] prefix)
     {
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix)); row.MoveNext();)
         {
             yield return (row.Key.ToArray(), DeadRow.Parser.ParseFrom(row.Value));
         }

@@ -50,7 +50,7 @@ internal static class TimerCancellations
     private static void Continue(EntityTables tables, ReadOnlySpan<byte> entity, TimerCancellation job)
     {
         List<TimerRow> page = [];
-        StoreCursor row = tables.Store.Scan(job.NextKey.Span, EntityKeys.After(PrefixOfTimers(entity)));
+        StoreCursor row = tables.Store.Scan(job.NextKey.Span, KeyBounds.After(PrefixOfTimers(entity)));
         for (int bytes = 0; row.MoveNext(); bytes += row.Value.Length)
         {
             if (page.Count == RowsPerStep || bytes >= BytesPerStep)

@@ -89,7 +89,7 @@ internal static class TimerFirings
             firing.Call = new EntityCall { Key = firing.Call.Key, Message = firing.Call.Message };
             if (context.MachineVersion >= EntityVersions.Release06)
             {
-                firing.HeadStartMs = HeadStart.Of(tables, timer, context.Time);
+                firing.HeadStartMs = ShardHeadStarts.Of(tables, timer, context.Time);
                 firing.FirstRun = timer.FirstRun;
                 SkippedPeriods.MarkGivenUp(tables, context, entity, timer, firing);
             }
@@ -97,7 +97,7 @@ internal static class TimerFirings
 
         timer.IsDead = !repeats;
         TimerRows.Save(tables, entity, timer);
-        if (missed is not null && LetterOrder.HasLetters(tables, entity, firing.Series, PeriodRecords.MaxLetters))
+        if (missed is not null && LetterOrder.HasLetters(tables, entity, firing.Series, PeriodLimits.MaxLetters))
         {
             PeriodRecords.NoteFailed(tables, context, entity, timer, end.Reason);
         }

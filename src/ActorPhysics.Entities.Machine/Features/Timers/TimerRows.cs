@@ -146,7 +146,7 @@ internal static class TimerRows
         byte[] prefix = KeyOf(entity, "");
         ulong lastVoid = TimerCancellations.LastVoidToken(tables, entity);
         List<TimerRow> timers = [];
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); timers.Count < most && row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix)); timers.Count < most && row.MoveNext();)
         {
             TimerRow timer = TimerRow.Parser.ParseFrom(row.Value);
             if (timer.Token > lastVoid)
@@ -163,7 +163,7 @@ internal static class TimerRows
     {
         ulong lastVoid = TimerCancellations.LastVoidToken(tables, entity);
         List<TimerRow> timers = [];
-        StoreCursor row = tables.Store.Scan(KeyOf(entity, from), EntityKeys.After(KeyOf(entity, "")));
+        StoreCursor row = tables.Store.Scan(KeyOf(entity, from), KeyBounds.After(KeyOf(entity, "")));
         for (int rows = 0, bytes = 0; row.MoveNext(); rows++, bytes += row.Value.Length)
         {
             TimerRow timer = TimerRow.Parser.ParseFrom(row.Value);

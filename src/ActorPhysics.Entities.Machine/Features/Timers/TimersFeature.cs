@@ -106,7 +106,7 @@ internal sealed class TimersFeature : Feature
                 timer.KeepsCause = false;
                 timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
                 ulong headStart = HeadStart.Combine(ids.HeadStartMs, timer.HeadStartMs);
-                HeadStart.ExpectMarks(write.Tables, headStart, write.Context.MachineVersion);
+                ShardHeadStarts.ExpectMarks(write.Tables, headStart, write.Context.MachineVersion);
                 timer.HeadStartMs = HeadStart.After(headStart, timer, write.Context.Time, write.Context.MachineVersion);
             }
 

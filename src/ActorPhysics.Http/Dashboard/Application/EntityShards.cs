@@ -19,7 +19,7 @@ internal sealed class EntityShards(ClusterSource source, ClusterPoll poll, Shard
     public static async Task<EntityShards?> FindAsync(ClusterSource source, ClusterPoll poll)
     {
         GroupId config = poll.Nodes.Max(node => node.Status?.ConfigGroup ?? default);
-        byte[] query = ClusterSource.FollowerRead(ConfigCodec.Encode(new AskSpace(EntityRequests.Name, default)));
+        byte[] query = ClusterSource.FollowerRead(ConfigCodec.Encode(new AskSpace(EntityEnvelope.Name, default)));
         PeerAnswer space = await AskAsync(source, poll, config, RequestKind.Read, query).ConfigureAwait(false);
         return space.IsDone && ConfigCodec.TryRead(space.Result.Span, out ConfigAnswer? known, out _) && known is SpaceAnswer { Map: { } map }
             ? new EntityShards(source, poll, map)

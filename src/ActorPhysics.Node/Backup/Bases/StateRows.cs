@@ -32,7 +32,7 @@ internal static class StateRows
     private const int MagicAndVersionBytes = 12;
 
     public static async ValueTask<bool> AreInAsync(ByteSource state) =>
-        ReplicatedStateFormat.PeekMachine((await state.PeekAsync(ReplicatedStateFormat.PeekBytes).ConfigureAwait(false)).Span) == EntityRequests.Name;
+        ReplicatedStateFormat.PeekMachine((await state.PeekAsync(ReplicatedStateFormat.PeekBytes).ConfigureAwait(false)).Span) == EntityEnvelope.Name;
 
     /// <summary>Reads what precedes the rows, and returns a source of the rows.</summary>
     /// <param name="pass">Gets those bytes.</param>

@@ -31,7 +31,7 @@ internal static class ErasureFrames
     public static bool HoldsEntities(BackupSections backup, BackupGroup group)
     {
         using Stream section = backup.Open(group.Id);
-        return BackupState.PeekMachine(section) == EntityRequests.Name;
+        return BackupState.PeekMachine(section) == EntityEnvelope.Name;
     }
 
     /// <summary>Copies a backup into an empty spool, and returns that copy with the erasures.</summary>
@@ -41,7 +41,7 @@ internal static class ErasureFrames
         foreach (BackupGroup group in backup.Manifest.Groups)
         {
             using Stream section = backup.Open(group.Id);
-            if (BackupState.PeekMachine(section) == EntityRequests.Name)
+            if (BackupState.PeekMachine(section) == EntityEnvelope.Name)
             {
                 shards.Add(group);
                 spool.Append(group.Id, output => BackupState.CopyAsReplay(group, section, output));
