@@ -15,7 +15,10 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Attempts timers and messages, through the node's own client. Thread-safe.</summary>
+/// <summary>
+/// Attempts timers and messages. A timer goes straight to its entity, and a message through the node's own client.
+/// Thread-safe.
+/// </summary>
 internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 {
     private const string InDoubt = "It is older than the entity's receipts, and may have been handled.";
@@ -23,7 +26,8 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 
     /// <summary>It does not throw.</summary>
     /// <param name="earlyReply">See <see cref="EarlyDeliveries.TakeReplyAsync"/>.</param>
-    public async Task<AttemptResult> AttemptAsync(Attempt attempt, Task<CallReply?> earlyReply)
+    /// <param name="home">The shard whose scheduler makes the attempt; null if its replica has gone.</param>
+    public async Task<AttemptResult> AttemptAsync(Attempt attempt, Task<CallReply?> earlyReply, EntityShard? home)
     {
         OwedItem item = attempt.Item;
         if (TransactionResults.IsOrder(item.Call) || GateMessages.IsOne(item))
@@ -46,6 +50,11 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             if (reply is null && attempt.Followers.Count > 0 && await TrySendRunAsync(attempt, timeout).ConfigureAwait(false) is { } ofRun)
             {
                 return ofRun;
+            }
+
+            if (home is not null && attempt.IsLocal && call.Origin.TimerToken != 0)
+            {
+                reply = await FireAsync(home, call, timeout).ConfigureAwait(false);
             }
 
             reply ??= await SendAsync(call, timeout).ConfigureAwait(false);
@@ -210,6 +219,30 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         call.Queued?.NeedsEntity = DeletedEntities.IsNeededBy(attempt.Owner, item);
         call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;
         return call;
+    }
+
+    /// <summary>If the shard turns the timer away, the client follows the entity or waits for room.</summary>
+    private async Task<CallReply> FireAsync(EntityShard home, EntityCall timer, TimeSpan timeout)
+    {
+        const string Late = "The entity has not handled its timer in time.";
+        long began = caller.Clock.GetTimestamp();
+        try
+        {
+            Task<CallReply?> handled = TimerDelivery.SendAsync(home, timer, timeout);
+            if (await handled.WaitAsync(timeout, caller.Clock, CancellationToken.None).ConfigureAwait(false) is { } own)
+            {
+                return own;
+            }
+        }
+        catch (TimeoutException)
+        {
+            throw new RequestTimedOutException(Late);
+        }
+
+        TimeSpan left = timeout - caller.Clock.GetElapsedTime(began);
+        return left > TimeSpan.Zero
+            ? await SendAsync(timer, left).ConfigureAwait(false)
+            : throw new RequestTimedOutException(Late);
     }
 
     /// <summary>

@@ -71,6 +71,9 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         && (_replica.Engine.State.MachineVersion > 1 || !_replica.Outbox.Pending.IsEmpty
             || Machine.Tables.Catalog.Rows.Any(static type => type.Entities > 0));
 
+    /// <summary>Looked up once, because that pauses the groups' loops.</summary>
+    private EntityShard? Shard => field ??= _runtime.FindShard(_replica.Group);
+
     private EntityMachine Machine => _replica.Machine<EntityMachine>();
 
     private bool HaveKeysMoved => !ReferenceEquals(_replica.Ownership, _seen.Keys);
@@ -325,8 +328,12 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         }
     });
 
-    private async Task DeliverAsync(Term term, Attempt attempt) =>
-        _ended.Add((term, attempt, await _runtime.Deliverer.AttemptAsync(attempt, term.Answers.TakeReplyAsync(attempt.Item)).ConfigureAwait(false)));
+    private async Task DeliverAsync(Term term, Attempt attempt)
+    {
+        Task<CallReply?> earlyReply = term.Answers.TakeReplyAsync(attempt.Item);
+        AttemptResult result = await _runtime.Deliverer.AttemptAsync(attempt, earlyReply, Shard).ConfigureAwait(false);
+        _ended.Add((term, attempt, result));
+    }
 
     private MonotonicTime EndAttempts(Term term, ShardView view)
     {
