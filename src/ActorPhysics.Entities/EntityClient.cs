@@ -12,6 +12,7 @@ using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities;
 
@@ -229,7 +230,12 @@ public sealed class EntityClient
                     .ConfigureAwait(false);
             }
 
-            await (scope?.PrepareAsync(this) ?? Task.CompletedTask).ConfigureAwait(false);
+            if (scope is not null)
+            {
+                await scope.NoteOwnKeyAsync(this, ByteString.Empty, idempotencyKey!, new(Timeout, cancellation))
+                    .ConfigureAwait(false);
+            }
+
             var runner = new TransactionRunner<T>(
                 this, body, keyed is null ? null : new TransactionKey(this, keyed), cancellation);
             return await runner.RunAsync().ConfigureAwait(false);

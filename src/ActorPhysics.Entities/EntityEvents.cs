@@ -170,11 +170,15 @@ public sealed class EntityEvents<TEvent>
         using RequestValues.Scope values = stored.Row.Event.Context.Enter();
 
         // Events reuse their numbers after a restore, but not with the same time.
-        using var keys = new KeyScope($"{consumer}\0{happened.Id}\0{stored.Row.Number} {stored.Row.Time}");
+        using var keys = new KeyScope($"{consumer}\0{happened.Id}\0{stored.Row.Number} {stored.Row.Time}")
+        {
+            Subject = $"the consumer '{consumer.Name}' for event {stored.Row.Number} of '{stored.Key.ToStringUtf8()}'",
+        };
         using Activity? span = EntitySpans.StartConsumer(consumer.Name, _type.Name, happened.Id, stored.Row.Event);
         try
         {
             await handle(happened).ConfigureAwait(false);
+            await keys.ReportMissedChangeAsync().ConfigureAwait(false);
         }
         catch (Exception fault) when (span is not null)
         {

@@ -192,8 +192,8 @@ public sealed class EntityRef
         RepeatableCode.RequireOutside();
         if (idempotencyKey is not null)
         {
-            return CallUnderKeyAsync(
-                message, new RequestFingerprint(idempotencyKey, message.Name, request), certificate, cancellation);
+            var fingerprint = new RequestFingerprint(idempotencyKey, message.Name, request);
+            return CallUnderKeyAsync(message, idempotencyKey, fingerprint, certificate, cancellation);
         }
 
         if (_entities.KeyScope is not { } scope)
@@ -211,9 +211,15 @@ public sealed class EntityRef
         scope.RunAsync(_entities, (run, use) => run.CallAsync(use, call, new(_entities.Timeout, cancellation)));
 
     private async ValueTask<CallReply> CallUnderKeyAsync(
-        Message message, RequestFingerprint fingerprint, CallCertificate? certificate, CancellationToken cancellation)
+        Message message, string key, RequestFingerprint fingerprint, CallCertificate? certificate,
+        CancellationToken cancellation)
     {
-        await (_entities.KeyScope?.PrepareAsync(_entities) ?? Task.CompletedTask).ConfigureAwait(false);
+        if (_entities.KeyScope is { } scope)
+        {
+            await scope.NoteOwnKeyAsync(_entities, _key, key, new(_entities.Timeout, cancellation))
+                .ConfigureAwait(false);
+        }
+
         CallReply reply = await AttemptAsync(fingerprint.NewOrigin()).ConfigureAwait(false);
         return reply is { Kind: ReplyKind.Failed, Failure: (uint)EntityFailure.KeyReused } && fingerprint.EarlierOrigin() is { } earlier
             ? await AttemptAsync(earlier).ConfigureAwait(false)

@@ -27,11 +27,11 @@ internal sealed class EntityLetters<TEntity>(EntityClient entities, string? id) 
                 EntityFailure.InvalidRequest, $"Name the entity: send new {nameof(ShardingEnvelope)}(id, request).");
         }
 
-        // A certificate is for one call, and an automatic key is announced first. Such calls travel alone.
+        // A certificate is for one call, which therefore travels alone.
         (object, string?, CallContext?)[] run =
         [
             .. letters.Select(letter => (Call: Unwrap(letter), letter.Context))
-                .TakeWhile(each => !each.Call.WantsCertificate && each.Context is not { HasKey: true })
+                .TakeWhile(each => !each.Call.WantsCertificate)
                 .Select(each => (each.Call.Request, each.Call.Key, each.Context)),
         ];
         if (run.Length > 1)

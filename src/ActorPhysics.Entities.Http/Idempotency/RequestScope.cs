@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using System.Security.Claims;
+using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Wire.Outbox;
@@ -29,6 +30,7 @@ internal sealed class RequestScope : KeyScope
         HttpRequest request = http.Request;
         _header = header;
         _target = $"{request.Method} {request.PathBase}{request.Path}{request.QueryString}";
+        Subject = $"{request.Method} {request.PathBase}{request.Path}";
         _isSafe = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
         _ids = RepeatableIds.Of(http);
         _findCaller = () => CallerIdentity.Of(http);
@@ -51,7 +53,7 @@ internal sealed class RequestScope : KeyScope
             ? RunAsync(http, header, next)
             : next(http);
 
-    public override Task PrepareAsync(EntityClient entities) => _ids.RequireFreshKeyAsync(entities);
+    protected override Task PrepareAsync(EntityClient entities) => _ids.RequireFreshKeyAsync(entities);
 
     protected override (string Caller, ByteString Request, ByteString Body) Identify()
     {
@@ -73,7 +75,7 @@ internal sealed class RequestScope : KeyScope
         http.Features.Set(scope);
         try
         {
-            await (scope._isSafe ? next(http) : scope.CheckRefusalAsync(http, next)).ConfigureAwait(false);
+            await (scope._isSafe ? next(http) : scope.CheckAnswerAsync(http, next)).ConfigureAwait(false);
         }
         finally
         {
@@ -82,49 +84,59 @@ internal sealed class RequestScope : KeyScope
         }
     }
 
+    /// <summary>Whether the status tells the client that its request is wrong, and that a repeat is useless.</summary>
+    private static bool IsFinalRefusal(int status) => status is >= 400 and < 500
+        and not (StatusCodes.Status408RequestTimeout or StatusCodes.Status429TooManyRequests);
+
     /// <summary>
     /// An endpoint may refuse a request because of states that the first copy of this request has changed. The client
     /// would conclude that nothing has happened, so it is told of that copy instead.
     /// </summary>
-    private async Task CheckRefusalAsync(HttpContext http, RequestDelegate next)
+    private async Task CheckAnswerAsync(HttpContext http, RequestDelegate next)
     {
-        HttpResponse response = http.Response;
+        RequestException? replacement = null;
         IHttpResponseBodyFeature original = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
-        var body = new HeldRefusal(original.Stream, () => HasRead && HeldRefusal.IsFinalRefusal(response.StatusCode));
-        var holding = new StreamResponseBodyFeature(body, original);
-        http.Features.Set<IHttpResponseBodyFeature>(holding);
+        var response = new CheckedResponse(original, MayStandAsync);
+        http.Features.Set<IHttpResponseBodyFeature>(response);
         try
         {
             await next(http).ConfigureAwait(false);
-            if (holding.Writer.UnflushedBytes > 0)
-            {
-                await holding.Writer.FlushAsync(CancellationToken.None).ConfigureAwait(false);
-            }
+            await response.EndAsync().ConfigureAwait(false);
         }
         finally
         {
             http.Features.Set(original);
         }
 
-        if (body.Held is not { } held)
+        if (replacement is not null)
         {
-            return;
+            http.Response.Clear();
+            await Problems.WriteAsync(http, replacement, afterEffects: true).ConfigureAwait(false);
+        }
+        else if (http.Response.StatusCode < StatusCodes.Status400BadRequest)
+        {
+            // The check is for the log alone, so the client does not wait for it.
+            http.Response.OnCompleted(ReportMissedChangeAsync);
         }
 
-        try
+        async Task<bool> MayStandAsync()
         {
-            await RequireNoMissedChangeAsync().ConfigureAwait(false);
-        }
-        catch (Exception fault) when (Problems.AsFailure(fault) is { } failure)
-        {
-            response.Clear();
-            await Problems.WriteAsync(http, failure, afterEffects: true).ConfigureAwait(false);
-            return;
-        }
+            try
+            {
+                if (IsFinalRefusal(http.Response.StatusCode) && await MissesChangeAsync().ConfigureAwait(false))
+                {
+                    replacement = new EntityException(
+                        EntityFailure.KeyReused,
+                        "An earlier request with this Idempotency-Key has taken effect, or may have, "
+                        + "and this one would be refused.");
+                }
+            }
+            catch (Exception fault) when (Problems.AsFailure(fault) is { } failure)
+            {
+                replacement = failure;
+            }
 
-        if (held.Length > 0)
-        {
-            await response.Body.WriteAsync(held.ToArray(), CancellationToken.None).ConfigureAwait(false);
+            return replacement is null;
         }
     }
 

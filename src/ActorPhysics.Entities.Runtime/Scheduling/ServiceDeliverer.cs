@@ -80,11 +80,13 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         async Task<DeliveryResult> GuardAsync(Func<Task<DeliveryResult>> deliver)
         {
             Task<DeliveryResult>? run = null;
-            using KeyScope? keys = KeyScope.OfCall(pending.IdempotencyKey.ToString());
+            string key = pending.IdempotencyKey.ToString();
             try
             {
                 var work = Work.Of(WorkKind.Call, item.Call.Key, item.Call.Message);
-                await runtime.Crashes.RunAsync(work, runtime.Services.Flows, () => run = deliver()).ConfigureAwait(false);
+                await runtime.Crashes
+                    .RunAsync(work, runtime.Services.Flows, () => run = KeyScope.AttemptAsync(key, deliver))
+                    .ConfigureAwait(false);
                 return await run!.ConfigureAwait(false);
             }
             catch (EntityException refusal) when (run is null)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -17,6 +18,9 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
     // It fits the smallest frame of Akka.Remote.
     private const int MaxBytes = 96 * 1024;
 
+    // At most what an automatic key adds to a call.
+    private const int ReceiptBytes = 64;
+
     private readonly ByteString _key = type.KeyOf(id);
     private readonly Queue<Member> _open = [];
 
@@ -28,9 +32,16 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
     {
         using Activity? span = EntitySpans.StartCall(type.Name, id, requests[0].Request.GetType().Name);
         var deadline = new TimeLimit(Caller.Clock, entities.Timeout);
+        Member[] members = Encode(requests);
         try
         {
-            Number(requests);
+            bool[] mayJoin = await Task.WhenAll(members.Select(AdmitAsync)).ConfigureAwait(false);
+            foreach (Member member in members.TakeWhile((_, place) => mayJoin[place]))
+            {
+                member.Number = Caller.Open(member.Call);
+                _open.Enqueue(member);
+            }
+
             return _open.Count < 2 ? [] : await SendAsync(deadline).ConfigureAwait(false);
         }
         finally
@@ -39,6 +50,11 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
             {
                 Caller.Close(member.Call, member.Number);
             }
+
+            foreach (Member member in members.Where(each => !each.HasReceipt))
+            {
+                member.Admitted?.Free();
+            }
         }
     }
 
@@ -46,11 +62,16 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
     private static bool IsFinal(CallReply reply) => reply.Kind is ReplyKind.Done or ReplyKind.Refused
         || reply is { Kind: ReplyKind.Failed, Failure: not (uint)EntityFailure.KeyReused };
 
-    private static async Task<object?> UnwrapAsync(Member member, ValueTask<CallReply> reply) =>
-        (await reply.ConfigureAwait(false)).Unwrap(member.Handler.Reply);
-
-    private void Number(IReadOnlyList<(object Request, string? IdempotencyKey, CallContext? Context)> requests)
+    private static async Task<object?> UnwrapAsync(Member member, ValueTask<CallReply> pending)
     {
+        CallReply reply = await pending.ConfigureAwait(false);
+        member.HasReceipt = KeyedCall.HasReceipt(reply);
+        return reply.Unwrap(member.Handler.Reply);
+    }
+
+    private Member[] Encode(IReadOnlyList<(object Request, string? IdempotencyKey, CallContext? Context)> requests)
+    {
+        List<Member> members = [];
         int bytes = 0;
         foreach ((object request, string? idempotencyKey, CallContext? context)
             in requests.Take(EntityRequests.MaxRunLength))
@@ -58,16 +79,52 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
             using RequestValues.Scope values = RequestValues.Replace(context?.Values);
             if (TryEncode(request, idempotencyKey) is not var (handler, call))
             {
-                return;
+                break;
             }
 
-            bytes += call.CalculateSize();
+            bytes += call.CalculateSize() + (context?.Keys is null ? 0 : ReceiptBytes);
             if (bytes > MaxBytes)
             {
-                return;
+                break;
             }
 
-            _open.Enqueue(new Member(handler, call, Caller.Open(call)));
+            members.Add(new Member(handler, call, request, idempotencyKey, context));
+        }
+
+        return [.. members];
+    }
+
+    /// <summary>Gives a call its automatic key. Returns false if it must travel alone.</summary>
+    private async Task<bool> AdmitAsync(Member member)
+    {
+        if (member.Context?.Keys is not { } scope)
+        {
+            return true;
+        }
+
+        CallContext.Resume(member.Context);
+        var limits = new StepLimits(entities.Timeout, CancellationToken.None);
+        try
+        {
+            if (member.IdempotencyKey is { } own)
+            {
+                await scope.NoteOwnKeyAsync(entities, _key, own, limits).ConfigureAwait(false);
+                return true;
+            }
+
+            Message message = member.Call.Message;
+            ByteString content = RequestFingerprint.HashOf(message.Name, member.Request);
+            var call = new KeyedCall(entities, type, _key, message, content, certificate: null, CancellationToken.None);
+            member.Admitted = await scope.RunAsync(entities, (run, use) => run.TryAdmitAsync(use, call, limits))
+                .ConfigureAwait(false);
+            member.Call.Origin.Receipt = member.Admitted?.Receipt ?? ByteString.Empty;
+            member.Call.Origin.Fingerprint = content;
+            return member.Admitted is not null;
+        }
+        catch (Exception)
+        {
+            // Alone it meets this fault again, which then fails no other call.
+            return false;
         }
     }
 
@@ -137,5 +194,13 @@ internal sealed class CallRun(EntityClient entities, EntityType type, string id)
         return [.. outcomes, .. _open.Select(_ => Task.FromException<object?>(tooLate))];
     }
 
-    private sealed record Member(Handler Handler, EntityCall Call, OpenCall Number);
+    private sealed record Member(
+        Handler Handler, EntityCall Call, object Request, string? IdempotencyKey, CallContext? Context)
+    {
+        public OpenCall Number { get; set; }
+
+        public AdmittedCall? Admitted { get; set; }
+
+        public bool HasReceipt { get; set; }
+    }
 }

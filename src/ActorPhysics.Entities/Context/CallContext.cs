@@ -8,12 +8,10 @@ namespace ActorPhysics.Entities.Context;
 [Experimental("APINTERNAL")]
 public sealed class CallContext
 {
-    private readonly KeyScope? _keys;
-
     private CallContext(ImmutableSortedDictionary<string, string>? values, KeyScope? keys) =>
-        (Values, _keys) = (values, keys);
+        (Values, Keys) = (values, keys);
 
-    public bool HasKey => _keys is not null;
+    internal KeyScope? Keys { get; }
 
     internal ImmutableSortedDictionary<string, string>? Values { get; }
 
@@ -28,6 +26,6 @@ public sealed class CallContext
     public static void Resume(CallContext? context)
     {
         RequestValues.Replace(context?.Values);
-        KeyScope.Resume(context?._keys);
+        KeyScope.Resume(context?.Keys);
     }
 }

@@ -2,10 +2,13 @@ using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
+using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Machine;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Keys;
 
@@ -14,7 +17,7 @@ namespace ActorPhysics.Entities.Keys;
 /// an attempt at a call. Its calls and transactions get their keys from it. Thread-safe.
 /// See docs/design/automatic-keys.md.
 /// </summary>
-internal class KeyScope : IDisposable
+internal partial class KeyScope : IDisposable
 {
     private const int HashBytes = 15;
 
@@ -26,13 +29,13 @@ internal class KeyScope : IDisposable
     private readonly string _name;
     private readonly Turns _turns = new();
     private Dictionary<(EntityCaller Cluster, string Name), KeyedRun>? _runs;
-    private ImmutableHashSet<Reader> _readers = [];
+    private ImmutableDictionary<(EntityCaller, ImmutableSortedDictionary<string, string>?), EntityClient> _readers = [];
     private long _expiresAtMs = long.MaxValue;
 
     /// <summary>The scope lasts until the calling async method returns.</summary>
     public KeyScope(string name)
     {
-        _name = name;
+        _name = Subject = name;
         Ambient.Value = new Visit(this, Expires: true);
     }
 
@@ -48,19 +51,29 @@ internal class KeyScope : IDisposable
     /// </summary>
     public ByteString Checkpoint { get; set; } = ByteString.Empty;
 
+    /// <summary>Names the work for the log.</summary>
+    public string Subject { get; init; }
+
     /// <summary>Whether a repeat also gets the first replies to the steps that have changed nothing.</summary>
     protected virtual bool KeepsAllReplies => false;
 
-    /// <summary>Whether the run has read anything that a repeat reads anew.</summary>
-    protected bool HasRead => !_readers.IsEmpty;
-
     private byte Kind => KeepsAllReplies ? AutomaticReceipts.OfRequest : AutomaticReceipts.OfWork;
 
-    /// <summary>Begins the scope of an attempt at a call, unless the running code is in it already.</summary>
-    public static KeyScope? OfCall(string idempotencyKey)
+    /// <summary>Runs an attempt at a call in its scope, unless the running code is in it already.</summary>
+    public static async Task<DeliveryResult> AttemptAsync(string idempotencyKey, Func<Task<DeliveryResult>> attempt)
     {
         string name = $"call {idempotencyKey}";
-        return Current?._name == name ? null : new KeyScope(name);
+        using KeyScope? scope = Current?._name == name ? null : new KeyScope(name);
+        DeliveryResult result = await attempt().ConfigureAwait(false);
+        if (scope is not null && result.Outcome == DeliveryOutcome.Delivered)
+        {
+            await scope.ReportMissedChangeAsync().ConfigureAwait(false);
+        }
+
+        return scope is not null && result.Outcome == DeliveryOutcome.Refused
+            && await scope.MissesChangeAsync().ConfigureAwait(false)
+                ? DeliveryResult.InDoubt(result.Reason)
+                : result;
     }
 
     /// <summary>
@@ -80,8 +93,16 @@ internal class KeyScope : IDisposable
         return ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString())), 0, HashBytes);
     }
 
-    /// <summary>Runs before each call or transaction, also one with a key of its own.</summary>
-    public virtual Task PrepareAsync(EntityClient entities) => Task.CompletedTask;
+    /// <summary>Runs before a call or transaction that has a key of its own.</summary>
+    /// <param name="target">The entity, or nothing for a transaction.</param>
+    public async Task NoteOwnKeyAsync(EntityClient entities, ByteString target, string key, StepLimits limits)
+    {
+        await PrepareAsync(entities).ConfigureAwait(false);
+        if (!_readers.IsEmpty && await TryFindRunAsync(entities).ConfigureAwait(false) is { } run)
+        {
+            await run.NoteOwnKeyAsync(Hash(target.ToBase64(), key), limits).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Makes a call or a transaction once, in all runs of this work together.</summary>
     public async Task<T> RunAsync<T>(EntityClient entities, Func<KeyedRun, KeyUse, Task<T>> step)
@@ -89,6 +110,10 @@ internal class KeyScope : IDisposable
         (string caller, ByteString request, ByteString body) = Identify();
         ByteString checkpoint = Checkpoint;
         Task<T> running;
+        if (!KeepsAllReplies)
+        {
+            NoteRead(entities);
+        }
 
         // The steps begin in the order in which the code has started them.
         using (await _turns.TakeAsync().ConfigureAwait(false))
@@ -101,13 +126,30 @@ internal class KeyScope : IDisposable
         return await running.ConfigureAwait(false);
     }
 
-    /// <summary>Call it for each read of states, items or events.</summary>
+    /// <summary>Call it for each read that a repeat makes anew.</summary>
     public void NoteRead(EntityClient entities)
     {
-        if (KeepsAllReplies)
+        var reader = (entities.Caller, RequestValues.Current);
+        ImmutableInterlocked.TryAdd(ref _readers, reader, entities);
+    }
+
+    /// <summary>
+    /// For a run that has succeeded. It may have found its work done, or have given up half of it. Only a person can
+    /// tell, so this neither fails the run nor passes over it.
+    /// </summary>
+    public async Task ReportMissedChangeAsync()
+    {
+        try
         {
-            var reader = new Reader(entities, RequestValues.Current);
-            ImmutableInterlocked.Update(ref _readers, static (all, one) => all.Add(one), reader);
+            if (await FindMissedChangeAsync().ConfigureAwait(false) is var (entities, change)
+                && entities.Services.Flows.Logger is { } logger)
+            {
+                LogMissedChange(logger, Subject, change);
+            }
+        }
+        catch (Exception fault) when (fault is RequestException or ObjectDisposedException)
+        {
+            // A failure would repeat work that has ended.
         }
     }
 
@@ -117,21 +159,50 @@ internal class KeyScope : IDisposable
     protected virtual (string Caller, ByteString Request, ByteString Body) Identify() =>
         ("", ByteString.Empty, ByteString.Empty);
 
-    /// <exception cref="EntityException">Another run has made a change that this one has not repeated.</exception>
-    protected async Task RequireNoMissedChangeAsync()
-    {
-        string caller = Identify().Caller;
-        foreach (Reader reader in _readers)
-        {
-            KeyedRun run;
-            using (RequestValues.Replace(reader.Values))
-            using (await _turns.TakeAsync().ConfigureAwait(false))
-            {
-                run = await RunOfAsync(reader.Entities, Checkpoint, caller).ConfigureAwait(false);
-            }
+    /// <summary>Runs before each call or transaction.</summary>
+    protected virtual Task PrepareAsync(EntityClient entities) => Task.CompletedTask;
 
-            await run.RequireNoMissedChangeAsync(new StepLimits(reader.Entities.Timeout, CancellationToken.None))
-                .ConfigureAwait(false);
+    /// <summary>For a run that refuses, perhaps because it has read what another run has changed.</summary>
+    protected async Task<bool> MissesChangeAsync() => await FindMissedChangeAsync().ConfigureAwait(false) is not null;
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "An earlier run of {Work} {Change}, and the repeat has ended without that step. If the earlier run "
+            + "broke off, its remaining steps are undone. Put the check and all its changes into one transaction")]
+    private static partial void LogMissedChange(ILogger logger, string work, string change);
+
+    private async Task<(EntityClient Entities, string Change)?> FindMissedChangeAsync()
+    {
+        foreach (var ((_, values), entities) in _readers)
+        {
+            using RequestValues.Scope entered = RequestValues.Replace(values);
+            if (await TryFindRunAsync(entities).ConfigureAwait(false) is { } run
+                && await run.FindMissedChangeAsync(new(entities.Timeout, CancellationToken.None)).ConfigureAwait(false)
+                    is { } change)
+            {
+                return (entities, change);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Null if the key or the caller is unfit for automatic keys, so that no run can have made a step.</summary>
+    private async Task<KeyedRun?> TryFindRunAsync(EntityClient entities)
+    {
+        string caller;
+        try
+        {
+            caller = Identify().Caller;
+        }
+        catch (EntityException)
+        {
+            return null;
+        }
+
+        using (await _turns.TakeAsync().ConfigureAwait(false))
+        {
+            return await RunOfAsync(entities, Checkpoint, caller).ConfigureAwait(false);
         }
     }
 
@@ -147,6 +218,4 @@ internal class KeyScope : IDisposable
     }
 
     private sealed record Visit(KeyScope Scope, bool Expires);
-
-    private readonly record struct Reader(EntityClient Entities, ImmutableSortedDictionary<string, string>? Values);
 }

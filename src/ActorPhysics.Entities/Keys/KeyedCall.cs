@@ -64,5 +64,9 @@ internal sealed class KeyedCall(
     }
 }
 
+/// <summary>A call that is announced, and may be sent under this receipt.</summary>
+/// <param name="Free">Call it if the call ends without a receipt.</param>
+internal sealed record AdmittedCall(ByteString Receipt, Action Free);
+
 /// <summary>Ends a transaction that may only read.</summary>
 internal sealed class WouldChangeException : Exception;

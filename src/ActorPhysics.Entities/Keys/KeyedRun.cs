@@ -21,6 +21,7 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
 
     private readonly StepLog _log = new(caller, name);
     private readonly Turns _logTurns = new();
+    private readonly OwnKeys _ownKeys = new();
 
     // Only the holder of the log's turn uses this. It has the receipts of the calls that this run has announced.
     private readonly HashSet<ByteString> _announced = [];
@@ -111,9 +112,49 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
         }
     }
 
+    /// <summary>
+    /// Announces a call that the caller then sends itself. Returns null if it must go through <see cref="CallAsync"/>.
+    /// </summary>
+    public async Task<AdmittedCall?> TryAdmitAsync(KeyUse use, KeyedCall call, StepLimits limits)
+    {
+        (AnnouncedCall named, int number) = Begin(call);
+        bool isAnnounced = false;
+        try
+        {
+            isAnnounced = await TryAnnounceAsync(use, named, limits).ConfigureAwait(false);
+            return isAnnounced ? new AdmittedCall(named.Receipt, () => Free(call, number)) : null;
+        }
+        finally
+        {
+            if (!isAnnounced)
+            {
+                Free(call, number);
+            }
+        }
+    }
+
+    /// <summary>Lists a step that has a key of its own, so that a repeat which leaves it out can be noticed.</summary>
+    public async Task NoteOwnKeyAsync(ByteString step, StepLimits limits)
+    {
+        _ownKeys.Use(step);
+        using Turns.Turn turn = await _logTurns.TakeAsync().ConfigureAwait(false);
+        while (!_ownKeys.IsStored(step))
+        {
+            var entry = new KeyUse { OwnKeys = { _ownKeys.Unstored(MaxCallsPerEntry) } };
+            if (await _log.TryAppendAsync(entry, limits).ConfigureAwait(false))
+            {
+                _ownKeys.NoteStored(entry.OwnKeys);
+            }
+            else
+            {
+                await ReadOnAsync(limits).ConfigureAwait(false);
+            }
+        }
+    }
+
     /// <summary>For a run that ends. The calls of other runs that have not arrived yet are closed.</summary>
-    /// <exception cref="EntityException">Another run has made a change that this one has not repeated.</exception>
-    public async Task RequireNoMissedChangeAsync(StepLimits limits)
+    /// <returns>Null, or what another run has changed and this one has not repeated.</returns>
+    public async Task<string?> FindMissedChangeAsync(StepLimits limits)
     {
         using (await _logTurns.TakeAsync().ConfigureAwait(false))
         {
@@ -121,10 +162,9 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
         }
 
         await SettleAsync(limits).ConfigureAwait(false);
-        if (Unrepeated(static each => each.HasEffect == true) is [var missing, ..])
-        {
-            throw Diverged("its answer", missing);
-        }
+        return Unrepeated(static each => each.HasEffect == true) is [var missing, ..] ? missing.Change
+            : _ownKeys.IsAnyLeftOut ? "has made a call or transaction under a key of its own"
+            : null;
     }
 
     /// <summary>
@@ -177,35 +217,9 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     private async Task<CallReply?> AdmitAsync(
         KeyUse use, KeyedCall call, AnnouncedCall named, StepLimits limits)
     {
-        while (true)
+        while (!await TryAnnounceAsync(use, named, limits).ConfigureAwait(false))
         {
-            StoredStep? earlier;
-            using (await _logTurns.TakeAsync().ConfigureAwait(false))
-            {
-                if (_announced.Contains(named.Receipt))
-                {
-                    return null;
-                }
-
-                lock (_gate)
-                {
-                    earlier = _storedCalls.GetValueOrDefault(named.Receipt);
-                }
-
-                RequireSameRequest(use, earlier is null ? Unrepeated(static _ => true) : [earlier]);
-                if (!MayMissChanges())
-                {
-                    if (earlier is not null)
-                    {
-                        return null;
-                    }
-
-                    await AnnounceAsync(use, limits).ConfigureAwait(false);
-                    continue;
-                }
-            }
-
-            if (earlier is not null && await _log.ReadAsync(named, limits).ConfigureAwait(false) is not null)
+            if (StoredCall(named) is not null && await _log.ReadAsync(named, limits).ConfigureAwait(false) is not null)
             {
                 return null;
             }
@@ -217,6 +231,32 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
 
             await RequireAllRepeatedAsync(call.ToString(), limits, static _ => false).ConfigureAwait(false);
         }
+
+        return null;
+    }
+
+    /// <summary>Returns false if changes of another run may be missing from this one.</summary>
+    private async Task<bool> TryAnnounceAsync(KeyUse use, AnnouncedCall named, StepLimits limits)
+    {
+        using Turns.Turn turn = await _logTurns.TakeAsync().ConfigureAwait(false);
+        while (!_announced.Contains(named.Receipt))
+        {
+            StoredStep? earlier = StoredCall(named);
+            RequireSameRequest(use, earlier is null ? Unrepeated(static _ => true) : [earlier]);
+            if (MayMissChanges())
+            {
+                return false;
+            }
+
+            if (earlier is not null)
+            {
+                return true;
+            }
+
+            await AnnounceAsync(use, limits).ConfigureAwait(false);
+        }
+
+        return true;
     }
 
     /// <summary>The calls that wait share an entry. If another run is ahead, this reads its steps instead.</summary>
@@ -249,6 +289,12 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     {
         await foreach (StoredStep step in _log.ReadOnAsync(limits).ConfigureAwait(false))
         {
+            if (step.Use.OwnKeys.Count > 0)
+            {
+                _ownKeys.NoteStored(step.Use.OwnKeys);
+                continue;
+            }
+
             lock (_gate)
             {
                 if (step.Call is not { Receipt: var receipt }
@@ -326,18 +372,20 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
         }
     }
 
-    private EntityException Diverged(string change, StoredStep missing)
+    private EntityException Diverged(string change, StoredStep missing) => new(
+        EntityFailure.KeyReused,
+        name[0] == AutomaticReceipts.OfRequest
+            ? "An earlier request with this Idempotency-Key has taken effect, and this one would do something else."
+            : $"An earlier run of this work {missing.Change}. This run has not repeated that, so {change} is refused. "
+                + "Make the same changes in each run, without the current time or a new Guid. "
+                + "If the work checks for itself what is left to do, use entities.WithoutAutomaticKeys().");
+
+    private StoredStep? StoredCall(AnnouncedCall named)
     {
-        string earlier = missing.Call is { } call
-            ? $"has changed '{call.Entity.ToStringUtf8()}'"
-            : "has committed a transaction";
-        return new EntityException(
-            EntityFailure.KeyReused,
-            name[0] == AutomaticReceipts.OfRequest
-                ? "An earlier request with this Idempotency-Key has taken effect, and this one would do something else."
-                : $"An earlier run of this work {earlier}. This run has not repeated that, so {change} is refused. "
-                    + "Make the same changes in each run, without the current time or a new Guid. "
-                    + "If the work checks for itself what is left to do, use entities.WithoutAutomaticKeys().");
+        lock (_gate)
+        {
+            return _storedCalls.GetValueOrDefault(named.Receipt);
+        }
     }
 
     private void NoteRepeat(StoredStep? step)

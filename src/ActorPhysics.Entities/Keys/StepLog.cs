@@ -95,6 +95,10 @@ internal sealed class StoredStep(KeyUse use, AnnouncedCall? call, CallReply repl
     /// <summary>Holds a transaction's <see cref="TransactionJournal"/>.</summary>
     public CallReply Reply => reply;
 
+    /// <summary>Ends a sentence that begins with the run.</summary>
+    public string Change =>
+        call is null ? "has committed a transaction" : $"has changed '{call.Entity.ToStringUtf8()}'";
+
     /// <summary>Null until it is known.</summary>
     public bool? HasEffect { get; set; }
 }

@@ -79,12 +79,16 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
             : DeliveryResult.Failed(reason);
     }
 
-    private static async Task<DeliveryResult> CallAsync<TRequest, TReply>(
+    private static Task<DeliveryResult> CallAsync<TRequest, TReply>(
+        Func<TRequest, string, CancellationToken, Task<TReply>> function, EffectDelivery delivery,
+        CancellationToken cancellation) =>
+        KeyScope.AttemptAsync(delivery.IdempotencyKey.ToString(), () => RunAsync(function, delivery, cancellation));
+
+    private static async Task<DeliveryResult> RunAsync<TRequest, TReply>(
         Func<TRequest, string, CancellationToken, Task<TReply>> function, EffectDelivery delivery, CancellationToken cancellation)
     {
         AttemptHistory history = delivery.History ?? new AttemptHistory();
         var watch = EffectWatch.Begin();
-        using KeyScope? keys = KeyScope.OfCall(delivery.IdempotencyKey.ToString());
         RefusedException refusal;
         history.Begin();
         try

@@ -138,8 +138,8 @@ internal sealed partial class FoundingConsent(NodeCore node) : ITimerTarget
         {
             _refusal =
                 $"{node.Id} has no data, and begins no empty cluster, because its Archive holds an earlier one. "
-                + "Name the place of that cluster's data, start its other nodes, or run 'actorphysics restore'. "
-                + "To begin anew, set Archive to an empty address";
+                + "Name the place of that cluster's data, start its other nodes, or run 'actorphysics restore' "
+                + "and start on a new data folder. To begin anew, set Archive to an empty address";
             LogRefusal(node.Logger, _refusal);
         }
     }

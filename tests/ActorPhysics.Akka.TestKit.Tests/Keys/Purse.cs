@@ -18,6 +18,10 @@ public sealed record Announced;
 
 public sealed record Notify;
 
+public sealed record Buy;
+
+public sealed record Charge : IRequest<long>;
+
 public sealed class PurseState
 {
     public long Cents { get; set; }
@@ -39,6 +43,10 @@ public sealed class Purse : Entity<PurseState>
     public void Handle(Announce _) => this.Record(new Announced());
 
     public void Handle(Notify notify) => Call("outside", notify);
+
+    public void Handle(Buy _) => Call("outside", new Charge());
+
+    public void Handle(Answer<Charge, long> answer) => State.Cents = answer.IsInDoubt ? 1 : 2;
 }
 
 internal static class Purses

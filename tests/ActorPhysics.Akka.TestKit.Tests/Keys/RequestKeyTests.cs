@@ -169,9 +169,12 @@ public sealed class RequestKeyTests
     [InlineData("transaction")]
     [InlineData("throw")]
     [InlineData("no body")]
+    [InlineData("context")]
+    [InlineData("own key")]
+    [InlineData("own transaction")]
     public async Task A_repeat_is_not_refused_for_what_the_first_request_has_changed(string way)
     {
-        await using WebService service = await StartAsync(true, async (EntityClient entities) =>
+        await using WebService service = await StartAsync(true, async (EntityClient entities, HttpContext http) =>
         {
             if (await entities.CentsAsync("a") < 10)
             {
@@ -183,8 +186,15 @@ public sealed class RequestKeyTests
                 };
             }
 
-            return Results.Ok(
-                await (way == "transaction" ? entities.MoveAsync("a", "b", 10) : entities.AddAsync("a", -10)));
+            return Results.Ok(await (way switch
+            {
+                "transaction" => entities.MoveAsync("a", "b", 10),
+                "context" => entities.Get<Purse>("a").AskAsync(new Add(-10), http),
+                "own key" => entities.Get<Purse>("a").AskAsync(new Add(-10), "mine"),
+                "own transaction" =>
+                    entities.TransactAsync(http, "pay", each => each.Get<Purse>("a").AskAsync(new Add(-10))),
+                _ => entities.AddAsync("a", -10),
+            }));
         });
         await service.Entities.AddAsync("a", 10);
 
@@ -194,6 +204,34 @@ public sealed class RequestKeyTests
         Assert.Matches("^422 .*has taken effect.*\"mayHaveTakenEffect\":true", repeat);
         Assert.DoesNotContain("No money", repeat, StringComparison.Ordinal);
         Assert.Matches(way == "no body" ? "^409 .*Conflict" : "^409 .*No money", await PostAsync(service, "other"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_refusal_that_stands_is_sent_as_it_was_written(bool completes)
+    {
+        await using WebService service = await StartAsync(true, async (EntityClient entities, HttpContext http) =>
+        {
+            http.Response.StatusCode = 400 + (int)await entities.CentsAsync("a");
+            await http.Response.Body.WriteAsync("no"u8.ToArray());
+            await (completes ? http.Response.CompleteAsync() : Task.CompletedTask);
+        });
+
+        Assert.Equal("400 no", await PostAsync(service, "k"));
+    }
+
+    [Fact]
+    public async Task Many_messages_under_one_key_count_once_and_keep_their_order()
+    {
+        await using WebService service = await StartAsync(true, (ActorRegistry actors) => Task.WhenAll(
+            Enumerable.Range(0, 400).Select(count => actors.Get<Purse>()
+                .Ask<long>(new ShardingEnvelope("a", new Add(1 + (count % 2))), Eventually.Patience))));
+        string sums = string.Join(',', Enumerable.Range(1, 400).Select(count => count + (count / 2)));
+
+        Assert.Equal($"200 [{sums}]", await PostAsync(service, "k"));
+        Assert.Equal($"200 [{sums}]", await PostAsync(service, "k"));
+        Assert.Equal(600, await service.Entities.CentsAsync("a"));
     }
 
     [Fact]

@@ -187,6 +187,70 @@ public sealed class WorkKeyTests
         }
     }
 
+    [Theory]
+    [InlineData("states", 1)]
+    [InlineData("call", 1)]
+    [InlineData("own key", 1)]
+    [InlineData("no money at first", 2)]
+    public async Task A_retry_that_refuses_because_of_an_earlier_change_is_in_doubt(string way, long answer)
+    {
+        await using WebService service = await WebService.StartAsync(
+            physics => physics.AddEntity<Purse>("purse"),
+            services: services => services.ReplaceDestinations(effects => effects.AddService<Charge, long>(
+                "outside",
+                async (_, attempt) =>
+                {
+                    EntityRef purse = attempt.Entities.Get<Purse>("a");
+                    long cents = await (way == "call" ? purse.AskAsync(new Peek()) : attempt.Entities.CentsAsync("a"));
+                    if (cents >= 10)
+                    {
+                        await purse.AskAsync(new Add(-10), way == "own key" ? "mine" : null);
+                    }
+
+                    FailBefore(2, attempt.Number);
+                    throw new RefusedException("No money.");
+                })));
+        await service.Entities.AddAsync("a", way == "no money at first" ? 0 : 10);
+
+        await service.Entities.Get<Purse>("caller").AskAsync(new Buy());
+        await service.Services.WaitForOwedWorkAsync(allowFailures: true, Eventually.Patience);
+        service.Time.Advance(RetryPause);
+        await service.Services.WaitForOwedWorkAsync(allowFailures: true, Eventually.Patience);
+
+        Assert.Equal(answer, await service.Entities.CentsAsync("caller"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_retry_that_ends_without_an_earlier_change_succeeds_and_is_reported(bool skips)
+    {
+        using var warnings = new Warnings();
+        int runs = 0;
+        await using WebService service = await WebService.StartAsync(
+            physics => physics.AddEntity<Purse>("purse"),
+            services: services =>
+                warnings.AddTo(services).AddEventConsumer<Announced>("purse", "one", HandleAsync));
+
+        await service.Entities.Get<Purse>("x").AskAsync(new Announce());
+        await service.Entities.Get<Purse>("y").AskAsync(new Announce());
+        await Eventually.HoldsAsync(() => Task.FromResult(Volatile.Read(ref runs) == 3), () => $"{runs} runs");
+
+        Assert.Equal(skips ? 1 : 0, warnings.With("'one' for event 1 of 'purse/x' has changed 'purse/a'").Length);
+
+        async Task HandleAsync(
+            EntityEvent<Announced> happened, IServiceProvider services, CancellationToken cancellation)
+        {
+            EntityClient entities = services.GetRequiredService<EntityClient>();
+            if (await entities.CentsAsync("a") == 0 || !skips)
+            {
+                await entities.AddAsync("a", 10);
+            }
+
+            FailBefore(2, Interlocked.Increment(ref runs));
+        }
+    }
+
     private static void FailBefore(int last, int attempt)
     {
         if (attempt < last)
