@@ -105,7 +105,7 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure, ul
         DueOfFiring = timer.Due,
         FiringRepeats = timer is not { PeriodMs: 0, Schedule: null },
         FirstRunOfFiring = timer.FirstRun,
-        DoubtOfFiring = TimerDoubt.Read(tables, entity, timer, now),
+        DoubtOfFiring = FiringDoubts.Read(tables, entity, timer, now),
     };
 
     public WorkSource SourceOf(Origin origin, ulong nowMs) =>

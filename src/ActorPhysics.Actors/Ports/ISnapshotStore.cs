@@ -85,14 +85,6 @@ public interface ISnapshotReader : IDisposable
     int Read(long offsetBytes, Span<byte> destination);
 }
 
-/// <summary>Content to which somebody comes back. Safe to use from several threads.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ISnapshotContent
-{
-    /// <summary>Reads bytes that were verified once. The medium may have lost them since: who reads them knows what they were.</summary>
-    void Read(long offsetBytes, Span<byte> destination);
-}
-
 /// <summary>A snapshot that was found damaged, and how.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotNotice(SnapshotName Name, string Detail);

@@ -81,7 +81,7 @@ public static class ReplicatedStateFormat
         hashed.WriteHash();
         return new StateHash(stateHash);
 
-        void WriteStored(Action<Stream> write) => WriteChunks(hashed, isCheckpoint ? static _ => { } : write);
+        void WriteStored(Action<Stream> write) => ChunkWriteStream.WriteAll(hashed, isCheckpoint ? static _ => { } : write);
     }
 
     public static bool IsCheckpoint(ReadOnlySpan<byte> head) => CheckpointManifest.HasMagic(head);
@@ -159,13 +159,6 @@ public static class ReplicatedStateFormat
             sessions.WriteSession(i, part);
             output.Section(part.WrittenSpan);
         }
-    }
-
-    internal static void WriteChunks(HashingWriter output, Action<Stream> write)
-    {
-        using var chunks = new ChunkWriteStream(output);
-        write(chunks);
-        chunks.Complete();
     }
 
     private static void WriteHeader(ReplicatedStateCapture capture, ArrayBufferWriter<byte> output)

@@ -131,6 +131,13 @@ internal sealed class HashingReader(Stream input)
 /// <summary>Frames a machine's bytes in chunks; the empty chunk of <see cref="Complete"/> ends them.</summary>
 internal sealed class ChunkWriteStream(HashingWriter output) : ForwardStream(FileAccess.Write)
 {
+    public static void WriteAll(HashingWriter output, Action<Stream> write)
+    {
+        using var chunks = new ChunkWriteStream(output);
+        write(chunks);
+        chunks.Complete();
+    }
+
     public const int ChunkBytes = 64 * 1024;
 
     private readonly byte[] _chunk = new byte[ChunkBytes];

@@ -79,8 +79,10 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
                 return ExitCodes.Failed;
             }
 
-            var repeats = new ImportedRepeats(repairer, mayPauseTimers: !parsed.GetValue(keepTimers), ByteLines.CountObjects(lines));
-            return await new EntityImport(repairer, repeats).RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
+            var repeats = new ImportedRepeats(repairer, mayPauseTimers: !parsed.GetValue(keepTimers),
+                ByteLines.CountObjects(lines), Console.Error);
+            var import = new EntityImport(repairer, repeats, Console.Out, Console.Error);
+            return await import.RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
     }

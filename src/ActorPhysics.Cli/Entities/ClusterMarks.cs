@@ -25,7 +25,8 @@ internal static class ClusterMarks
         var session = new CausalSession();
         var space = new SpaceClient(client.WithSession(session), EntityEnvelope.Name) { ScansWaitOutOverload = true };
         byte[] query = EntityRequests.Encode(new EntityRequest { Feed = new StreamRequest { ReadClock = true } });
-        await space.ReadShardsAsync(KeyRange.All, query, ReadLevel.Strong, client.Options.RequestTimeout, cancellation);
+        await space.ReadShardsAsync(KeyRange.All, query, ReadLevel.Strong, client.Options.RequestTimeout, cancellation)
+            .ConfigureAwait(false);
         return [.. session.Token.Frontiers.Select(static each => (ulong)each.Lineage)];
     }
 }

@@ -14,11 +14,14 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
     /// <summary>The version at which the entity has these contents; 0 if it has others.</summary>
     public async Task<ulong> FindSameVersionAsync(PutBack wanted)
     {
-        EntityRow row = await ReadAsync(new EntityRequest { Load = true }, EntityRow.Parser);
+        EntityRow row = await ReadAsync(new EntityRequest { Load = true }, EntityRow.Parser).ConfigureAwait(false);
         bool isSame = row.Version != 0
-            && (!wanted.ReplacesCollections || await HasCollectionsAsync(row, [.. wanted.Collections.Where(each => each.Items.Count > 0)]))
-            && (!wanted.ReplacesTimers || await HasTimersAsync(wanted.Timers.ToDictionary(timer => timer.Name, StringComparer.Ordinal)))
-            && (wanted.Awaited.Count == 0 || ImportedWork.IsStillAwaited(wanted, key, await ReadDetailsAsync()));
+            && (!wanted.ReplacesCollections || await HasCollectionsAsync(row, [.. wanted.Collections.Where(each => each.Items.Count > 0)])
+                .ConfigureAwait(false))
+            && (!wanted.ReplacesTimers || await HasTimersAsync(wanted.Timers.ToDictionary(timer => timer.Name, StringComparer.Ordinal))
+                .ConfigureAwait(false))
+            && (wanted.Awaited.Count == 0 || ImportedWork.IsStillAwaited(wanted, key, await ReadDetailsAsync()
+                .ConfigureAwait(false)));
         return isSame ? row.Version : 0;
     }
 
@@ -37,7 +40,8 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
         foreach (CollectionEdits collection in wanted)
         {
             CollectionRow? stored = row.Collections.FirstOrDefault(each => each.Name == collection.Name && each.IsList == collection.IsList);
-            if (stored?.Count != collection.Items.Count || !await HasItemsAsync(stored.Id, [.. collection.Items.Select(Compact)]))
+            if (stored?.Count != collection.Items.Count || !await HasItemsAsync(stored.Id, [.. collection.Items.Select(Compact)])
+                .ConfigureAwait(false))
             {
                 return false;
             }
@@ -51,7 +55,7 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
         var read = new ReadItems { Collection = collection, Limit = EntityRequests.MaxPageRows };
         while (wanted.Count > 0)
         {
-            ItemPage page = await ReadAsync(new EntityRequest { Items = read }, ItemPage.Parser);
+            ItemPage page = await ReadAsync(new EntityRequest { Items = read }, ItemPage.Parser).ConfigureAwait(false);
             if (page.Items is not [.., Item last] || !page.Items.Select(Compact).All(wanted.Remove))
             {
                 return false;
@@ -66,7 +70,7 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
     private async Task<bool> HasTimersAsync(Dictionary<string, TimerRow> wanted)
     {
         var read = new EntityRequest { TimersFrom = "" };
-        while (await ReadAsync(read, TimerPage.Parser) is { Timers: [.., TimerRow last] page })
+        while (await ReadAsync(read, TimerPage.Parser).ConfigureAwait(false) is { Timers: [.., TimerRow last] page })
         {
             if (!page.All(stored => wanted.Remove(stored.Name, out TimerRow? timer) && IsSame(stored, timer)))
             {
@@ -85,7 +89,8 @@ internal sealed class ContentsComparison(EntityCaller caller, ByteString key, Ca
         where T : IMessage<T>
     {
         query.Key = key;
-        Reply<ReadOnlyMemory<byte>> answer = await caller.AskShardAsync(query, caller.Client.Options.RequestTimeout, cancellation);
+        Reply<ReadOnlyMemory<byte>> answer = await caller.AskShardAsync(query, caller.Client.Options.RequestTimeout, cancellation)
+            .ConfigureAwait(false);
         return parser.ParseFrom(answer.Result.Span);
     }
 }

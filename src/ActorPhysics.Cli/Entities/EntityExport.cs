@@ -42,8 +42,8 @@ internal sealed class EntityExport(ByteString prefix)
             PastStates.WarnOfUnsettled(key);
         }
 
-        repeating.AdviseOneImport();
-        skipping.Warn();
+        repeating.AdviseOneImport(Console.Error);
+        skipping.Warn(Console.Error);
         Console.Error.WriteLine($"{Count} entities exported");
         return hasAll;
 

@@ -11,7 +11,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Cli.Entities;
 
 /// <summary>Puts the entities of a JSON Lines file. A bad line is named, and the others go on.</summary>
-internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repeats)
+internal sealed class EntityImport(
+    EntityRepairer repairer, ImportedRepeats repeats, TextWriter output, TextWriter notes)
 {
     private const int LinesPerReport = 10_000;
     private const int StepsPerReport = 500;
@@ -50,21 +51,22 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             foreach ((long number, EntityLine read, bool isOnly) in WithLookAhead(ReadLines(lines)))
             {
                 cancellation.ThrowIfCancellationRequested();
-                EntityLine line = await repeats.PrepareAsync(read, isOnly, cancellation);
+                EntityLine line = await repeats.PrepareAsync(read, isOnly, cancellation).ConfigureAwait(false);
                 _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.Bytes, lines.Position));
                 _bytesUnderWay += line.Bytes;
                 repairer.Pace.OnLineBegun();
-                await MakeRoomAsync(fileBytes, cancellation);
+                await MakeRoomAsync(fileBytes, cancellation).ConfigureAwait(false);
             }
 
             while (_underWay.Count > 0)
             {
-                await AwaitOldestAsync(fileBytes);
+                await AwaitOldestAsync(fileBytes).ConfigureAwait(false);
             }
 
-            await PlanBlockedAsync(cancellation);
-            await FollowPlansAsync(cancellation);
-            return await repeats.FinishAsync(_changed + _unchanged + _bad, isPartial: _changed > 0 && _bad > 0, cancellation) && _bad == 0;
+            await PlanBlockedAsync(cancellation).ConfigureAwait(false);
+            await FollowPlansAsync(cancellation).ConfigureAwait(false);
+            return await repeats.FinishAsync(_changed + _unchanged + _bad, isPartial: _changed > 0 && _bad > 0, cancellation)
+                .ConfigureAwait(false) && _bad == 0;
         }
         catch (RefusedException refusal) when (HasLostPause(refusal))
         {
@@ -79,16 +81,16 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
         }
         finally
         {
-            await stop.CancelAsync();
+            await stop.CancelAsync().ConfigureAwait(false);
             await Task.WhenAll(_underWay.Select(each => each.Put)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach ((long number, (EntityLine line, string refusal)) in _blocked.OrderBy(each => each.Key))
             {
                 Refuse(number, $"{line.Key.ToStringUtf8()}: {refusal}");
             }
 
-            _skipping.Warn();
+            _skipping.Warn(notes);
             repeats.WarnIfPaused();
-            Console.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
+            output.WriteLine($"{_changed} {(repairer.IsDryRun ? "would change" : "changed")}, {_unchanged} unchanged, {_bad} refused");
         }
     }
 
@@ -118,12 +120,12 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
         bool endsWave = pace.Yields && pace.IsFull(_underWay.Count, _bytesUnderWay);
         while (endsWave ? _underWay.Count > 0 : pace.IsFull(_underWay.Count, _bytesUnderWay))
         {
-            await AwaitOldestAsync(fileBytes);
+            await AwaitOldestAsync(fileBytes).ConfigureAwait(false);
         }
 
         if (endsWave)
         {
-            await Task.Delay(pace.EndWave(), cancellation);
+            await Task.Delay(pace.EndWave(), cancellation).ConfigureAwait(false);
         }
     }
 
@@ -134,12 +136,13 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
         _bytesUnderWay -= bytes;
         try
         {
-            await put;
+            await put.ConfigureAwait(false);
         }
         catch (RequestException fault) when (!HasLostPause(fault))
         {
-            await Console.Error.WriteLineAsync(
-                $"the import stops at line {number}; lines near it may be applied without being counted. Run it again to finish it");
+            await notes.WriteLineAsync(
+                $"the import stops at line {number}; lines near it may be applied without being counted. Run it again to finish it")
+                .ConfigureAwait(false);
             throw;
         }
 
@@ -147,7 +150,8 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
         {
             double rate = position / 1e6 / Stopwatch.GetElapsedTime(_began).TotalSeconds;
             string share = fileBytes > 0 ? $" ({100 * position / fileBytes}%)" : "";
-            await Console.Error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{_ended} lines done{share}, {rate:0.0} MB a second"));
+            await notes.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{_ended} lines done{share}, {rate:0.0} MB a second"))
+                .ConfigureAwait(false);
         }
     }
 
@@ -158,7 +162,8 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             return;
         }
 
-        await Console.Error.WriteLineAsync($"trying {_blocked.Count} lines again, whose unique values were taken");
+        await notes.WriteLineAsync($"trying {_blocked.Count} lines again, whose unique values were taken")
+            .ConfigureAwait(false);
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellation };
         await Parallel.ForEachAsync(_blocked.Keys, atOnce, async (number, token) =>
         {
@@ -166,7 +171,7 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             RepairPlan? plan = null;
             try
             {
-                plan = await repairer.PlanAsync(line, token);
+                plan = await repairer.PlanAsync(line, token).ConfigureAwait(false);
             }
             catch (Exception fault) when (fault is RefusedException or EntityException)
             {
@@ -174,7 +179,7 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
             }
 
             _plans.Enqueue(new PlannedLine(number, line.Key, plan ?? new RepairPlan()));
-        });
+        }).ConfigureAwait(false);
     }
 
     private async Task FollowPlansAsync(CancellationToken cancellation)
@@ -184,12 +189,14 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
         {
             if (!repairer.IsDryRun && done > 0 && done % StepsPerReport == 0)
             {
-                await Console.Error.WriteLineAsync($"{_blocked.Count} lines still wait for their unique values");
+                await notes.WriteLineAsync($"{_blocked.Count} lines still wait for their unique values")
+                    .ConfigureAwait(false);
             }
 
             try
             {
-                bool isChanged = repairer.IsDryRun || await ApplyAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation);
+                bool isChanged = repairer.IsDryRun || await ApplyAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation)
+                    .ConfigureAwait(false);
                 foreach (PlannedLine line in step)
                 {
                     if (_blocked.Remove(line.Number, out (EntityLine Line, string) blocked))
@@ -217,10 +224,10 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
     {
         if (lines is [var only])
         {
-            return await repairer.RepairAsync(only, cancellation);
+            return await repairer.RepairAsync(only, cancellation).ConfigureAwait(false);
         }
 
-        await new ValueSwap(repairer, lines, cancellation).RunAsync();
+        await new ValueSwap(repairer, lines, cancellation).RunAsync().ConfigureAwait(false);
         return true;
     }
 
@@ -294,8 +301,10 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
     {
         try
         {
-            RepairPlan? plan = repairer.IsDryRun ? await repairer.PlanAsync(line, cancellation) : null;
-            bool isChanged = repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation);
+            RepairPlan? plan = repairer.IsDryRun ? await repairer.PlanAsync(line, cancellation)
+                .ConfigureAwait(false) : null;
+            bool isChanged = repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation)
+                .ConfigureAwait(false);
             CountWork(isChanged ? line.Contents : null);
             repeats.NoteApplied(line, isChanged);
             if (plan is { Claims.Count: > 0 } or { Freed.Count: > 0 })
@@ -329,13 +338,13 @@ internal sealed class EntityImport(EntityRepairer repairer, ImportedRepeats repe
         Interlocked.Increment(ref isChanged ? ref _changed : ref _unchanged);
         if (isChanged && repairer.IsDryRun)
         {
-            Console.WriteLine(TerminalText.Escape($"would change {key.ToStringUtf8()}"));
+            output.WriteLine(TerminalText.Escape($"would change {key.ToStringUtf8()}"));
         }
     }
 
     private void Refuse(long number, string reason)
     {
         Interlocked.Increment(ref _bad);
-        Console.Error.WriteLine(TerminalText.Escape($"line {number}: {reason}"));
+        notes.WriteLine(TerminalText.Escape($"line {number}: {reason}"));
     }
 }

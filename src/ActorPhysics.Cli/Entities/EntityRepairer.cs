@@ -26,36 +26,39 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     {
         if (IsDryRun)
         {
-            return RequireFreeValues(await PlanAsync(line, cancellation));
+            return RequireFreeValues(await PlanAsync(line, cancellation).ConfigureAwait(false));
         }
 
-        Repair repair = await CompareAsync(line, cancellation);
+        Repair repair = await CompareAsync(line, cancellation).ConfigureAwait(false);
         if (line.Contents is null)
         {
-            return await SendAsync(line, repair, cancellation) == Names.RepairChanged;
+            return await SendAsync(line, repair, cancellation).ConfigureAwait(false) == Names.RepairChanged;
         }
 
         var pages = new PagedPutBack(Caller, line.Key, line.Contents);
         if (!pages.TryFillHead())
         {
-            if (!RequireFreeValues(await PlanAsync(line, new Repair(repair) { IsDryRun = true }, cancellation))
-                && await TryLeaveAloneAsync(line, repair, cancellation))
+            if (!RequireFreeValues(await PlanAsync(line, new Repair(repair) { IsDryRun = true }, cancellation)
+                .ConfigureAwait(false))
+                && await TryLeaveAloneAsync(line, repair, cancellation).ConfigureAwait(false))
             {
                 return false;
             }
 
-            await pages.StageAsync(cancellation);
+            await pages.StageAsync(cancellation).ConfigureAwait(false);
         }
 
         try
         {
-            bool isChanged = await SendAsync(line, new Repair(repair) { PutBack = pages.Head }, cancellation) == Names.RepairChanged;
-            await (isChanged ? pages.FinishAsync(cancellation) : pages.AbandonAsync(cancellation));
+            bool isChanged = await SendAsync(line, new Repair(repair) { PutBack = pages.Head }, cancellation)
+                .ConfigureAwait(false) == Names.RepairChanged;
+            await (isChanged ? pages.FinishAsync(cancellation) : pages.AbandonAsync(cancellation))
+                .ConfigureAwait(false);
             return isChanged;
         }
         catch (RefusedException refusal) when (refusal.Message != Names.PutBackOvertaken)
         {
-            await pages.AbandonAsync(cancellation);
+            await pages.AbandonAsync(cancellation).ConfigureAwait(false);
             throw;
         }
     }
@@ -63,7 +66,9 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     /// <summary>Changes nothing. Returns null if the entity is as wanted already.</summary>
     /// <inheritdoc cref="RepairAsync" path="/exception"/>
     public async Task<RepairPlan?> PlanAsync(EntityLine line, CancellationToken cancellation) =>
-        await PlanAsync(line, new Repair(await CompareAsync(line, cancellation)) { IsDryRun = true }, cancellation);
+        await PlanAsync(line, new Repair(await CompareAsync(line, cancellation)
+            .ConfigureAwait(false)) { IsDryRun = true }, cancellation)
+            .ConfigureAwait(false);
 
     /// <summary>As the plan of a dry run, with the commit.</summary>
     public Task<RepairPlan?> PrepareAsync(EntityLine line, PutBack? head, CancellationToken cancellation) =>
@@ -75,7 +80,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
 
     private async Task<RepairPlan?> PlanAsync(EntityLine line, Repair repair, CancellationToken cancellation)
     {
-        ByteString reply = await SendAsync(line, new Repair(repair) { WantsPlan = true }, cancellation);
+        ByteString reply = await SendAsync(line, new Repair(repair) { WantsPlan = true }, cancellation)
+            .ConfigureAwait(false);
         if (reply == Names.RepairUnchanged)
         {
             return null;
@@ -91,7 +97,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         var unstaged = new PutBack(repair.PutBack) { IsStaged = true, Token = Caller.Runtime.NextId() | 1 };
         try
         {
-            await SendAsync(line, new Repair(repair) { PutBack = unstaged }, cancellation);
+            await SendAsync(line, new Repair(repair) { PutBack = unstaged }, cancellation).ConfigureAwait(false);
             return true;
         }
         catch (RefusedException refusal) when (refusal.Message == Names.PutBackOvertaken)
@@ -109,7 +115,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             repair.PutBack = PagedPutBack.HeadOf(line.Contents);
             repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
             var comparison = new ContentsComparison(Caller, line.Key, cancellation);
-            repair.SameAtVersion = line.MustBePutBack ? 0 : await comparison.FindSameVersionAsync(line.Contents);
+            repair.SameAtVersion = line.MustBePutBack ? 0 : await comparison.FindSameVersionAsync(line.Contents)
+                .ConfigureAwait(false);
         }
 
         return repair;
@@ -139,7 +146,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     {
         var message = new Message { Name = Names.RepairMessage, Json = line.State };
         var call = new EntityCall { Key = line.Key, Origin = new Origin(), Message = message, Repair = repair };
-        CallReply reply = await Caller.CallAsync(call, client.Options.RequestTimeout, cancellation);
+        CallReply reply = await Caller.CallAsync(call, client.Options.RequestTimeout, cancellation)
+            .ConfigureAwait(false);
         Pace.OnReply(reply.RestFactor);
         reply.Unwrap(codec: null);
         return reply.Json;

@@ -9,7 +9,7 @@ namespace ActorPhysics.Cli.Entities;
 /// <summary>Keeps the work that an import repeats from reaching entities that it has yet to put back, and warns where it cannot.</summary>
 /// <param name="mayPauseTimers">False if the operator wants them to keep running.</param>
 /// <param name="fileLines">0 for a pipe.</param>
-internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTimers, long fileLines)
+internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTimers, long fileLines, TextWriter notes)
 {
     private readonly RepeatingLines _repeating = new();
     private readonly LegacyLines _legacy = new();
@@ -35,11 +35,13 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
             return line;
         }
 
-        _putsBackSeveral = mayPauseTimers && (!isOnlyLine || await HasInvolvedChildrenAsync(line, cancellation));
+        _putsBackSeveral = mayPauseTimers && (!isOnlyLine || await HasInvolvedChildrenAsync(line, cancellation)
+            .ConfigureAwait(false));
         if (mayPauseTimers && !repairer.IsDryRun && _pause is null)
         {
-            _pause = _putsBackSeveral ? new TimerPause(Caller, line.Key, fileLines) : null;
-            await (_pause?.BeginAsync(cancellation) ?? TimerPause.HoldIfPausedAsync(Caller, line.Key, cancellation));
+            _pause = _putsBackSeveral ? new TimerPause(Caller, line.Key, fileLines, notes) : null;
+            await (_pause?.BeginAsync(cancellation) ?? TimerPause.HoldIfPausedAsync(Caller, line.Key, notes, cancellation))
+                .ConfigureAwait(false);
         }
 
         if (!isOnlyLine)
@@ -49,7 +51,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
 
         if (line.Cluster != 0)
         {
-            _clusterMarks ??= await ClusterMarks.ReadAsync(Caller.Client, cancellation);
+            _clusterMarks ??= await ClusterMarks.ReadAsync(Caller.Client, cancellation).ConfigureAwait(false);
             line.Contents.IsOfThisCluster = _clusterMarks.Contains(line.Cluster);
             _foreignLines += line.Contents.IsOfThisCluster ? 0 : 1;
         }
@@ -78,7 +80,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     public void ReportLostPause()
     {
         _hasWarnedOfPause = true;
-        Console.Error.WriteLine(
+        notes.WriteLine(
             "An operator or a second run has ended the import's pause, so it stops here. Run it again, unless that second run has put back all "
             + "its lines. The entities may otherwise miss or double each other's work.");
     }
@@ -90,36 +92,40 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     {
         if (_foreignLines > 0)
         {
-            await Console.Error.WriteLineAsync(
+            await notes.WriteLineAsync(
                 $"{_foreignLines} lines with messages or questions under way may be of another cluster, or from before a restore. Such "
-                + "messages are held where their receivers' states may have had them. See 'actorphysics outbox --dead'.");
+                + "messages are held where their receivers' states may have had them. See 'actorphysics outbox --dead'.")
+                .ConfigureAwait(false);
         }
 
-        _legacy.Warn();
-        bool hasAllChildren = await new ChildPutBack(repairer, NoteApplied).RunAsync(_children, _putsBackSeveral, cancellation);
+        _legacy.Warn(notes);
+        bool hasAllChildren = await new ChildPutBack(repairer, NoteApplied, notes).RunAsync(_children, _putsBackSeveral, cancellation)
+            .ConfigureAwait(false);
         if (!_imported.IsEmpty)
         {
             // What a sender repeats within this pause has reached nobody yet.
             await new KeptRepeats(Caller).ResendAsync(
-                pair => _imported.ContainsKey(pair.Receiver) && (_pause is null || !_imported.GetValueOrDefault(pair.Sender)), cancellation);
+                pair => _imported.ContainsKey(pair.Receiver) && (_pause is null || !_imported.GetValueOrDefault(pair.Sender)), cancellation)
+                .ConfigureAwait(false);
         }
 
-        PauseEnd end = _pause is null ? PauseEnd.Resumed : await _pause.EndAsync(linesRead, cancellation);
+        PauseEnd end = _pause is null ? PauseEnd.Resumed : await _pause.EndAsync(linesRead, cancellation)
+            .ConfigureAwait(false);
         if (end == PauseEnd.Broken)
         {
-            await Console.Error.WriteLineAsync(
+            await notes.WriteLineAsync(
                 "An operator or a second run has ended the import's pause, so its entities may have missed or doubled each other's "
-                + "work. Run the import again.");
+                + "work. Run the import again.").ConfigureAwait(false);
         }
         else if (end == PauseEnd.Resumed && _putsBackSeveral && isPartial)
         {
-            await Console.Error.WriteLineAsync(
+            await notes.WriteLineAsync(
                 "The entities of refused lines are not put back, so their transfers with the others are undone on one side only. Correct them, "
-                + "and import the whole file again.");
+                + "and import the whole file again.").ConfigureAwait(false);
         }
         else if (end == PauseEnd.Resumed)
         {
-            _repeating.AdviseOneImport();
+            _repeating.AdviseOneImport(notes);
         }
 
         return hasAllChildren && end != PauseEnd.Broken;
@@ -130,7 +136,7 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     {
         if (_pause is { IsOwn: true } && !Interlocked.Exchange(ref _hasWarnedOfPause, true))
         {
-            Console.Error.WriteLine(
+            notes.WriteLine(
                 "The timers of all entities stay paused, since only a part may be put back. Run the import again, or give it up with "
                 + "'actorphysics outbox resume --timers'.");
         }
@@ -140,6 +146,6 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
     {
         var children = new NewerChildren(Caller);
         children.Add(line);
-        return (await children.FindAsync(cancellation)).Involved.Length > 0;
+        return (await children.FindAsync(cancellation).ConfigureAwait(false)).Involved.Length > 0;
     }
 }

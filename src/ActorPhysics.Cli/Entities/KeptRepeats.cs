@@ -22,12 +22,12 @@ internal sealed class KeptRepeats(EntityCaller caller)
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = MaxAtOnce, CancellationToken = cancellation };
         for (ByteString? from = ByteString.Empty; from is not null;)
         {
-            RepeatsPage[] pages = await ReadAsync(from, cancellation);
+            RepeatsPage[] pages = await ReadAsync(from, cancellation).ConfigureAwait(false);
             ByteString? next = pages.Select(page => page.Next).Where(each => !each.IsEmpty).Min(EntityScan.KeyOrder);
             IEnumerable<EntityRequest> orders = pages.SelectMany(page => page.Pairs
                 .Where(pair => isWanted(pair) && (next is null || EntityScan.KeyOrder.Compare(PositionOf(pair), next) < 0))
                 .Select(pair => new EntityRequest { Key = pair.Sender, Resend = new() { Receiver = pair.Receiver, Through = page.Clock } }));
-            await Parallel.ForEachAsync(orders, atOnce, OrderAsync);
+            await Parallel.ForEachAsync(orders, atOnce, OrderAsync).ConfigureAwait(false);
             from = next;
         }
     }
@@ -37,7 +37,8 @@ internal sealed class KeptRepeats(EntityCaller caller)
     private async Task<RepeatsPage[]> ReadAsync(ByteString from, CancellationToken cancellation)
     {
         byte[] query = EntityRequests.Encode(new EntityRequest { RepeatsFrom = from });
-        IReadOnlyList<ShardAnswer> shards = await caller.ScanAsync(query, ReadLevel.Strong, Timeout, cancellation);
+        IReadOnlyList<ShardAnswer> shards = await caller.ScanAsync(query, ReadLevel.Strong, Timeout, cancellation)
+            .ConfigureAwait(false);
         return [.. shards.Select(each => RepeatsPage.Parser.ParseFrom(each.Reply.Result.Span))];
     }
 
@@ -46,7 +47,7 @@ internal sealed class KeptRepeats(EntityCaller caller)
         Reply<ReadOnlyMemory<byte>> verdict;
         do
         {
-            verdict = await caller.AskShardAsync(order, Timeout, cancellation);
+            verdict = await caller.AskShardAsync(order, Timeout, cancellation).ConfigureAwait(false);
         }
         while (verdict.Result.Span is [(byte)Verdict.Conflict]);
     }

@@ -42,15 +42,16 @@ internal sealed class NewerChildren(EntityCaller caller)
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = MaxAtOnce, CancellationToken = cancellation };
         await Parallel.ForEachAsync(_processes, atOnce, async (process, token) =>
         {
-            List<StepTarget> targets = await ReadTargetsAsync(process.Key, process.NewerStartsFrom, token);
+            List<StepTarget> targets = await ReadTargetsAsync(process.Key, process.NewerStartsFrom, token)
+                .ConfigureAwait(false);
             AddStarts(targets.Where(each => !process.Knows(each)).Concat(process.StartsUnderWay), process.AsOf);
-        });
+        }).ConfigureAwait(false);
 
         while (!starts.IsEmpty)
         {
             (StepTarget Start, ulong AsOf)[] generation = [.. starts.DistinctBy(static each => each.Start.Start)];
             starts.Clear();
-            await Parallel.ForEachAsync(generation, atOnce, VisitAsync);
+            await Parallel.ForEachAsync(generation, atOnce, VisitAsync).ConfigureAwait(false);
         }
 
         HashSet<ulong> involved = FindInvolved(children);
@@ -69,12 +70,14 @@ internal sealed class NewerChildren(EntityCaller caller)
         {
             StepTarget start = found.Start;
             var query = new EntityRequest { Key = start.Child, Receipt = ImportedProcess.ReceiptOf(start) };
-            if (children.ContainsKey(start.Receiver) || !Receipt.Parser.ParseFrom((await AskAsync(query, token)).Span).HasCreatedChild)
+            if (children.ContainsKey(start.Receiver) || !Receipt.Parser.ParseFrom((await AskAsync(query, token)
+                .ConfigureAwait(false)).Span).HasCreatedChild)
             {
                 return;
             }
 
-            List<StepTarget> targets = await ReadTargetsAsync(start.Child, from: ByteString.Empty, token);
+            List<StepTarget> targets = await ReadTargetsAsync(start.Child, from: ByteString.Empty, token)
+                .ConfigureAwait(false);
             children[start.Receiver] = new NewerChild(start.Child, found.AsOf, [.. targets.Select(static each => each.Receiver).Distinct()]);
             AddStarts(targets, found.AsOf);
         }
@@ -102,7 +105,8 @@ internal sealed class NewerChildren(EntityCaller caller)
         List<StepTarget> targets = [];
         do
         {
-            ReadOnlyMemory<byte> answer = await AskAsync(new EntityRequest { Key = key, TargetsFrom = from }, cancellation);
+            ReadOnlyMemory<byte> answer = await AskAsync(new EntityRequest { Key = key, TargetsFrom = from }, cancellation)
+                .ConfigureAwait(false);
             StepTargetPage page = StepTargetPage.Parser.ParseFrom(answer.Span);
             targets.AddRange(page.Targets);
             from = page.Next;
@@ -113,7 +117,8 @@ internal sealed class NewerChildren(EntityCaller caller)
     }
 
     private async Task<ReadOnlyMemory<byte>> AskAsync(EntityRequest query, CancellationToken cancellation) =>
-        (await caller.AskShardAsync(query, caller.Client.Options.RequestTimeout, cancellation)).Result;
+        (await caller.AskShardAsync(query, caller.Client.Options.RequestTimeout, cancellation)
+            .ConfigureAwait(false)).Result;
 }
 
 /// <param name="AsOf">The time of the backup that lacks it.</param>

@@ -73,7 +73,8 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
         foreach (List<TimerRow> timers in PagesOf(staged))
         {
             Head.IsStaged = true;
-            await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, StagedTimers = { timers } }, cancellation);
+            await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, StagedTimers = { timers } }, cancellation)
+                .ConfigureAwait(false);
         }
 
         foreach (CollectionEdits collection in contents.Collections.Skip(Head.Collections.Count))
@@ -82,7 +83,8 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
             {
                 Head.IsStaged = true;
                 var edits = new CollectionEdits { Name = collection.Name, IsList = collection.IsList, Items = { items } };
-                await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, Items = edits }, cancellation);
+                await SendAsync(new PutBackPage { Token = Head.Token, Number = ++_pages, Items = edits }, cancellation)
+                    .ConfigureAwait(false);
             }
         }
     }
@@ -122,16 +124,18 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
     {
         // Hardly a name follows this one, so the page is small.
         var read = new EntityRequest { Key = key, TimersFrom = "\U0010FFFF" };
-        while (TimerPage.Parser.ParseFrom((await caller.AskShardAsync(read, Timeout, cancellation)).Result.Span).IsIncomplete)
+        while (TimerPage.Parser.ParseFrom((await caller.AskShardAsync(read, Timeout, cancellation)
+            .ConfigureAwait(false)).Result.Span).IsIncomplete)
         {
-            await Task.Delay(PollInterval, cancellation);
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }
 
     private async Task SendAsync(PutBackPage page, CancellationToken cancellation)
     {
         var command = new EntityRequest { Key = key, PutBackPage = page };
-        Reply<ReadOnlyMemory<byte>> verdict = await caller.AskShardAsync(command, Timeout, cancellation);
+        Reply<ReadOnlyMemory<byte>> verdict = await caller.AskShardAsync(command, Timeout, cancellation)
+            .ConfigureAwait(false);
         if (verdict.Result.Span is not [(byte)Verdict.Done])
         {
             throw new RefusedException(Names.PutBackOvertaken);

@@ -19,7 +19,7 @@ internal static class ReaderCheck
     public static async Task RequireNoneAsync(
         EntityRepairer repairer, Func<ISet<string>?> findTypes, CancellationToken cancellation)
     {
-        ConsumerId[] readers = await new ConsumerRoster(repairer.Caller).ListAsync(cancellation);
+        ConsumerId[] readers = await new ConsumerRoster(repairer.Caller).ListAsync(cancellation).ConfigureAwait(false);
         if (readers.Length > 0 && findTypes() is { } types)
         {
             readers = Array.FindAll(readers, reader => types.Contains(reader.Type));

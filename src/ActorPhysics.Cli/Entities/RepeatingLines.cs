@@ -16,11 +16,11 @@ internal sealed class RepeatingLines
     /// <summary>Thread-safe.</summary>
     public void Count(PutBack? contents) => Interlocked.Add(ref _count, Repeats(contents) ? 1 : 0);
 
-    public void AdviseOneImport()
+    public void AdviseOneImport(TextWriter notes)
     {
         if (_count > 0)
         {
-            Console.Error.WriteLine(
+            notes.WriteLine(
                 $"{_count} entities repeat a timer or a request once they are put back. If that reaches entities that you put back too, import "
                 + "all of them as one file, or within one 'actorphysics outbox pause --timers'. A later import gives those the repeats "
                 + "again, but can undo on one side what has happened in between.");

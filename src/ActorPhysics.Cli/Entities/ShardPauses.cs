@@ -34,7 +34,7 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
     {
         for (int round = 0; round < MaxRounds; round++)
         {
-            ConcurrentDictionary<GroupId, OutboxPage> pages = await ReadAsync(cancellation);
+            ConcurrentDictionary<GroupId, OutboxPage> pages = await ReadAsync(cancellation).ConfigureAwait(false);
             Dictionary<GroupId, SetPaused[]> steps = pages.ToDictionary(
                 page => page.Key, page => wanted(page.Key, page.Value.Paused).Where(control => !control.IsInForce(page.Value.Paused)).ToArray());
             GroupId[] left = [.. steps.Keys.Where(shard => steps[shard] is not [])];
@@ -43,7 +43,8 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
                 return [.. pages.Values.Select(page => page.Paused)];
             }
 
-            await TryInEachAsync(left, outbox => outbox.ApplyAsync(steps[outbox.Group], cancellation), cancellation);
+            await TryInEachAsync(left, outbox => outbox.ApplyAsync(steps[outbox.Group], cancellation), cancellation)
+                .ConfigureAwait(false);
         }
 
         throw new RequestRefusedException(ResponseOutcome.Unavailable, "The shards or their pauses keep changing.");
@@ -51,7 +52,7 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
 
     /// <inheritdoc cref="ChangeAsync" path="/exception"/>
     public async Task<PausedQueues[]> ReadPausesAsync(CancellationToken cancellation) =>
-        [.. (await ReadAsync(cancellation)).Values.Select(page => page.Paused)];
+        [.. (await ReadAsync(cancellation).ConfigureAwait(false)).Values.Select(page => page.Paused)];
 
     /// <summary>Clients may cause messages all the time, so it waits only for those that it has seen.</summary>
     public async Task<bool> TryAwaitMessagesAsync(CancellationToken cancellation)
@@ -59,12 +60,12 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
         var deadline = new TimeLimit(caller.Clock, MaxWaitForMessages);
         for (int hop = 0; hop < HopsAwaited; hop++)
         {
-            LogTime began = await ReadTimeAsync(cancellation);
+            LogTime began = await ReadTimeAsync(cancellation).ConfigureAwait(false);
             LogTime? oldest;
             do
             {
-                await Task.Delay(PollInterval, caller.Clock, cancellation);
-                oldest = (await ReadAsync(cancellation)).Values.SelectMany(page => page.Queues)
+                await Task.Delay(PollInterval, caller.Clock, cancellation).ConfigureAwait(false);
+                oldest = (await ReadAsync(cancellation).ConfigureAwait(false)).Values.SelectMany(page => page.Queues)
                     .Where(queue => queue is { Name: OwedQueues.Messages, Pending: > 0 }).Min(queue => queue.Oldest);
             }
             while (oldest <= began && !deadline.IsPast);
@@ -81,14 +82,17 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
     private async Task<ConcurrentDictionary<GroupId, OutboxPage>> ReadAsync(CancellationToken cancellation)
     {
         ConcurrentDictionary<GroupId, OutboxPage> pages = [];
-        while (!await TryInEachAsync(await FindShardsAsync(cancellation), ReadOneAsync, cancellation))
+        while (!await TryInEachAsync(await FindShardsAsync(cancellation)
+            .ConfigureAwait(false), ReadOneAsync, cancellation)
+            .ConfigureAwait(false))
         {
             pages.Clear();
         }
 
         return pages;
 
-        async Task ReadOneAsync(OutboxClient outbox) => pages[outbox.Group] = await outbox.ReadAsync(most: 0, cancellation);
+        async Task ReadOneAsync(OutboxClient outbox) => pages[outbox.Group] = await outbox.ReadAsync(most: 0, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>The groups that serve the entities, once no keys are between two of them.</summary>
@@ -97,17 +101,19 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
         TimeSpan timeout = caller.Client.Options.RequestTimeout;
         if (onlyOf is not null)
         {
-            await caller.LoadAsync(onlyOf, timeout, cancellation);
-            return [(await caller.MapAsync(timeout, cancellation)).Find(onlyOf.Span).Group];
+            await caller.LoadAsync(onlyOf, timeout, cancellation).ConfigureAwait(false);
+            return [(await caller.MapAsync(timeout, cancellation).ConfigureAwait(false)).Find(onlyOf.Span).Group];
         }
 
-        return [.. (await AskAllAsync(cancellation)).Select(answer => answer.Shard.Group).Distinct()];
+        return [.. (await AskAllAsync(cancellation)
+            .ConfigureAwait(false)).Select(answer => answer.Shard.Group).Distinct()];
     }
 
     /// <summary>By the leaders' clocks, from which this machine's may differ.</summary>
     private async Task<LogTime> ReadTimeAsync(CancellationToken cancellation)
     {
-        ulong time = (await AskAllAsync(cancellation)).Max(answer => ScanPage.Parser.ParseFrom(answer.Reply.Result.Span).Time);
+        ulong time = (await AskAllAsync(cancellation)
+            .ConfigureAwait(false)).Max(answer => ScanPage.Parser.ParseFrom(answer.Reply.Result.Span).Time);
         return new LogTime(time);
     }
 
@@ -115,8 +121,9 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
     {
         TimeSpan timeout = caller.Client.Options.RequestTimeout;
         var nothing = new Scan { Prefix = ByteString.CopyFromUtf8($"{ImportMarks.Hold}/"), Limit = 1 };
-        await caller.MapAsync(timeout, cancellation);
-        return await caller.ScanAsync(EntityRequests.Encode(new EntityRequest { Scan = nothing }), ReadLevel.Strong, timeout, cancellation);
+        await caller.MapAsync(timeout, cancellation).ConfigureAwait(false);
+        return await caller.ScanAsync(EntityRequests.Encode(new EntityRequest { Scan = nothing }), ReadLevel.Strong, timeout, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Returns false if a merge has ended one of the shards.</summary>
@@ -125,12 +132,14 @@ internal sealed class ShardPauses(EntityCaller caller, ByteString? onlyOf = null
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = MaxShardsAtOnce, CancellationToken = cancellation };
         try
         {
-            await Parallel.ForEachAsync(shards, atOnce, async (shard, _) => await action(new OutboxClient(caller.Client, shard)));
+            await Parallel.ForEachAsync(shards, atOnce, async (shard, _) => await action(new OutboxClient(caller.Client, shard))
+                .ConfigureAwait(false))
+                .ConfigureAwait(false);
             return true;
         }
         catch (RequestException)
         {
-            if (shards.Except(await FindShardsAsync(cancellation)).Any())
+            if (shards.Except(await FindShardsAsync(cancellation).ConfigureAwait(false)).Any())
             {
                 return false;
             }

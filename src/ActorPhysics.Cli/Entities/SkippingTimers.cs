@@ -17,11 +17,11 @@ internal sealed class SkippingTimers
         }
     }
 
-    public void Warn()
+    public void Warn(TextWriter notes)
     {
         if (_entities > 0)
         {
-            Console.Error.WriteLine(
+            notes.WriteLine(
                 $"{_entities} entities have a repeating timer that has been due several times since the backup, and fires only once for them. "
                 + "If an entity is put back, that timer's calls and messages are held unless its message has [MaySkipPeriods].");
         }

@@ -13,7 +13,7 @@ namespace ActorPhysics.Cli.Entities;
 /// </summary>
 /// <param name="firstKey">Of the import's first line that puts an entity back.</param>
 /// <param name="fileLines">0 for a pipe.</param>
-internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long fileLines)
+internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long fileLines, TextWriter notes)
 {
     private readonly ShardPauses _shards = new(caller);
 
@@ -28,55 +28,66 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
 
     /// <summary>For an import of one entity, which pauses nothing. An operator who has paused the timers may put back its receivers next.</summary>
     /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
-    public static async Task HoldIfPausedAsync(EntityCaller caller, ByteString key, CancellationToken cancellation)
+    public static async Task HoldIfPausedAsync(
+        EntityCaller caller, ByteString key, TextWriter notes, CancellationToken cancellation)
     {
-        if ((await new ShardPauses(caller, key).ChangeAsync(HoldIfPaused, cancellation)).Any(ImportMarks.HoldMessages))
+        if ((await new ShardPauses(caller, key).ChangeAsync(HoldIfPaused, cancellation)
+            .ConfigureAwait(false)).Any(ImportMarks.HoldMessages))
         {
-            await Console.Error.WriteLineAsync("The timers are paused, so the entity's messages to others wait until they resume.");
+            await notes.WriteLineAsync("The timers are paused, so the entity's messages to others wait until they resume.")
+                .ConfigureAwait(false);
         }
     }
 
     /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
     public async Task BeginAsync(CancellationToken cancellation)
     {
-        if ((await _shards.ReadPausesAsync(cancellation)).Any(paused => paused.Exceptions.Contains($"{_markPrefix}0")))
+        if ((await _shards.ReadPausesAsync(cancellation)
+            .ConfigureAwait(false)).Any(paused => paused.Exceptions.Contains($"{_markPrefix}0")))
         {
-            await Console.Error.WriteLineAsync(
-                "An import from a pipe began with the same line, and has not ended. This one ends its pause, so it must have all of its lines.");
+            await notes.WriteLineAsync(
+                "An import from a pipe began with the same line, and has not ended. This one ends its pause, so it must have all of its lines.")
+                .ConfigureAwait(false);
         }
 
-        PausedQueues[] shards = await _shards.ChangeAsync(Pause, cancellation);
+        PausedQueues[] shards = await _shards.ChangeAsync(Pause, cancellation).ConfigureAwait(false);
         if (IsOwn)
         {
-            await Console.Error.WriteLineAsync("The timers of all entities are paused until the import ends.");
+            await notes.WriteLineAsync("The timers of all entities are paused until the import ends.")
+                .ConfigureAwait(false);
         }
 
-        if (!shards.All(ImportMarks.HoldMessages) && !await _shards.TryAwaitMessagesAsync(cancellation))
+        if (!shards.All(ImportMarks.HoldMessages) && !await _shards.TryAwaitMessagesAsync(cancellation)
+            .ConfigureAwait(false))
         {
-            await Console.Error.WriteLineAsync(
+            await notes.WriteLineAsync(
                 "Messages from before the pause are still under way, as 'actorphysics outbox' shows. An entity of this import may get one "
-                + "ahead of its repeats. If that matters, run the import again once they have arrived.");
+                + "ahead of its repeats. If that matters, run the import again once they have arrived.")
+                .ConfigureAwait(false);
         }
 
-        await _shards.ChangeAsync(HoldIfPaused, cancellation);
+        await _shards.ChangeAsync(HoldIfPaused, cancellation).ConfigureAwait(false);
     }
 
     /// <param name="linesRead">Of the whole input.</param>
     /// <inheritdoc cref="ShardPauses.ChangeAsync" path="/exception"/>
     public async Task<PauseEnd> EndAsync(long linesRead, CancellationToken cancellation)
     {
-        bool hasLasted = (await _shards.ReadPausesAsync(cancellation)).All(ImportMarks.HoldMessages);
-        PausedQueues[] shards = await _shards.ChangeAsync((shard, paused) => Resume(shard, paused, linesRead), cancellation);
+        bool hasLasted = (await _shards.ReadPausesAsync(cancellation)
+            .ConfigureAwait(false)).All(ImportMarks.HoldMessages);
+        PausedQueues[] shards = await _shards.ChangeAsync((shard, paused) => Resume(shard, paused, linesRead), cancellation)
+            .ConfigureAwait(false);
         IsOwn = false;
         if (shards.Any(ImportMarks.OwnTimers))
         {
-            await Console.Error.WriteLineAsync(
+            await notes.WriteLineAsync(
                 "The timers stay paused for an import that began with another line, or has more lines. If that one no longer runs, finish it, "
-                + "or give it up with 'actorphysics outbox resume --timers'.");
+                + "or give it up with 'actorphysics outbox resume --timers'.").ConfigureAwait(false);
         }
         else if (shards.Any(ImportMarks.HoldMessages))
         {
-            await Console.Error.WriteLineAsync("The timers, and the messages of these entities, wait for 'actorphysics outbox resume --timers'.");
+            await notes.WriteLineAsync("The timers, and the messages of these entities, wait for 'actorphysics outbox resume --timers'.")
+                .ConfigureAwait(false);
         }
 
         return !hasLasted ? PauseEnd.Broken : shards.Any(ImportMarks.HoldMessages) ? PauseEnd.Kept : PauseEnd.Resumed;

@@ -23,8 +23,8 @@ internal sealed class ValueSwap(EntityRepairer repairer, EntityLine[] lines, Can
     {
         try
         {
-            await ForEachAsync(place => _pages[place]?.StageAsync(cancellation));
-            for (int attempt = 1; !await TryCommitAsync(); attempt++)
+            await ForEachAsync(place => _pages[place]?.StageAsync(cancellation)).ConfigureAwait(false);
+            for (int attempt = 1; !await TryCommitAsync().ConfigureAwait(false); attempt++)
             {
                 if (attempt == MaxAttempts)
                 {
@@ -34,11 +34,11 @@ internal sealed class ValueSwap(EntityRepairer repairer, EntityLine[] lines, Can
         }
         catch (RefusedException)
         {
-            await ForEachAsync(place => _pages[place]?.AbandonAsync(cancellation));
+            await ForEachAsync(place => _pages[place]?.AbandonAsync(cancellation)).ConfigureAwait(false);
             throw;
         }
 
-        await ForEachAsync(place => _pages[place]?.FinishAsync(cancellation));
+        await ForEachAsync(place => _pages[place]?.FinishAsync(cancellation)).ConfigureAwait(false);
     }
 
     private Task ForEachAsync(Func<int, Task?> work) => Parallel.ForAsync(
@@ -52,11 +52,12 @@ internal sealed class ValueSwap(EntityRepairer repairer, EntityLine[] lines, Can
         ConcurrentDictionary<ByteString, RepairPlan> plans = [];
         await ForEachAsync(async place =>
         {
-            if (await repairer.PrepareAsync(lines[place], _pages[place]?.Head, cancellation) is { } plan)
+            if (await repairer.PrepareAsync(lines[place], _pages[place]?.Head, cancellation)
+                .ConfigureAwait(false) is { } plan)
             {
                 plans[lines[place].Key] = plan;
             }
-        });
+        }).ConfigureAwait(false);
         UniqueClaim[] claims = [.. plans.Values.SelectMany(plan => plan.Claims)];
         if (UniqueOrder.Of(plans.Select(each => new PlannedLine(0, each.Key, each.Value)), maxCycleBytes: int.MaxValue).Refused is [var first, ..])
         {
@@ -72,7 +73,8 @@ internal sealed class ValueSwap(EntityRepairer repairer, EntityLine[] lines, Can
         EntityCaller caller = repairer.Caller;
         List<TransactionStep> steps = [.. plans.Select(each => UniqueValues.StepOf(each.Key, each.Value.Commit))];
         steps.AddRange(UniqueValues.StepsOfLocks(claims, () => caller.Runtime.NextId() | 1));
-        return steps is [] || await caller.Transactions.ExecuteAsync(steps, caller.Client.Options.RequestTimeout, cancellation) switch
+        return steps is [] || await caller.Transactions.ExecuteAsync(steps, caller.Client.Options.RequestTimeout, cancellation)
+            .ConfigureAwait(false) switch
         {
             { Fate: TransactionFate.Unknown } unknown => throw new RequestTimedOutException($"A swap of values is in doubt: {unknown.Detail}"),
             { Fate: TransactionFate.Aborted, Reason: AbortReason.Refused } refused => throw new RefusedException(refused.Detail),

@@ -91,7 +91,7 @@ internal sealed class RemovalPlan
     {
         ILookup<bool, NodeRecord> byMembership = _nodes.Select(answer => answer.Node).Where(node => node.Node != _node).ToLookup(node => group.Members.Any(member => member.Node == node.Node));
         return byMembership[false].Where(node => node.TakesReplicas && answers.Any(status => status.Node == node.Node))
-            .MinBy(node => byMembership[true].Count(member => FoundingSeats.DomainOf(member) == FoundingSeats.DomainOf(node)));
+            .MinBy(node => byMembership[true].Count(member => member.Domain == node.Domain));
     }
 
     public sealed record MemberChange(GroupId Group, string Text, MembershipPlanner Planner);

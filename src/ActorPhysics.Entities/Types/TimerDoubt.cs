@@ -6,21 +6,12 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Types;
 
-/// <summary>What the <see cref="SkippedPeriods"/> of a timer mean for its present firing. <c>default</c> is that of a timer without any.</summary>
+/// <summary>What the skipped periods of a timer mean for its present firing. <c>default</c> is that of a timer without any.</summary>
 /// <param name="LengthMs">How much of the lost history the timer has yet to make up for; 0 unless the firing is in doubt.</param>
 /// <param name="MadeUpThrough">The skipped time for which this firing stands.</param>
 /// <param name="AddsSkipped">Whether the firing itself skips such times.</param>
 internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, bool AddsSkipped)
 {
-    public static TimerDoubt Read(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
-    {
-        TimeRange? before = SkippedPeriods.Before(tables, entity, timer);
-        TimeRange? added = SkippedPeriods.OfFiring(tables, timer, now);
-        ulong? next = FindFirst(timer, before);
-        bool adds = FindFirst(timer, added) is not null;
-        return new TimerDoubt((next is null ? 0 : LengthOf(before)) + (adds ? LengthOf(added) : 0), next ?? before?.To ?? 0, adds);
-    }
-
     /// <param name="handler">Null for an expiry.</param>
     public static bool MaySkip(string timer, Handler? handler) => IsOfRuntime(timer) || handler?.MayRunTwice != false;
 
@@ -52,25 +43,6 @@ internal readonly record struct TimerDoubt(ulong LengthMs, ulong MadeUpThrough, 
             outcome.SkipsPeriods = true;
         }
     }
-
-    /// <summary>Null if the timer cannot have fired in the range. One that fires once counts as a link of a chain with equal delays.</summary>
-    private static ulong? FindFirst(TimerRow timer, TimeRange? range)
-    {
-        if (range is null)
-        {
-            return null;
-        }
-
-        if (timer.Schedule is { } schedule)
-        {
-            return Calendar.TryFindNext(schedule, range.From, out ulong next) && next != 0 && next <= range.To ? next : null;
-        }
-
-        ulong delayMs = new LogTime(timer.Due).MillisecondsSince(new LogTime(timer.Token >> StreamRequests.ClockCounterBits));
-        return Math.Min(range.To, range.From + Math.Max(1, timer.PeriodMs > 0 ? timer.PeriodMs : delayMs));
-    }
-
-    private static ulong LengthOf(TimeRange? range) => range is null ? 0 : range.To - range.From;
 
     /// <summary>The work of a step or a job has a cause of its own, and so keeps its ids whichever firing leads to it.</summary>
     private static bool IsOfFiring(Send send) => send is { HasCancel: false, Cause.IsEmpty: true } && !StepSignal.IsName(send.Message.Name);

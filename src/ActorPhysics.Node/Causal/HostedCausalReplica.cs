@@ -97,7 +97,7 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : Atta
                 Node.Router.Deliver(reply.Request, new ClientResponse
                 {
                     RequestId = new RequestId(reply.Request.Request),
-                    Result = CausalCodec.Encode(reply),
+                    Result = CausalCodec.EncodeReply(reply.Result, reply.Heads),
                     Level = ConsistencyLevel.Causal,
                     Token = hasToken ? TokenOf(reply.Heads).Bytes : default,
                 });

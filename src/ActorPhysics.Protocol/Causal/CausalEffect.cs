@@ -10,26 +10,6 @@ namespace ActorPhysics.Protocol.Causal;
 /// <param name="After">The events that the client's session has seen.</param>
 internal sealed record CausalCall(RequestToken Request, ReadOnlyMemory<byte> Payload, int Replicas, Dot[] After, MonotonicTime Deadline, LogTime WallTime);
 
-internal enum CausalRefusal
-{
-    Invalid,
-    TooLarge,
-    Overloaded,
-    NotAMember,
-
-    /// <summary>The replica lacks events that the session has seen.</summary>
-    Behind,
-
-    /// <summary>The update was applied, but too few replicas confirmed it in time.</summary>
-    Unconfirmed,
-
-    /// <summary>The holder of an escrow pool has fewer rights than the spend needs.</summary>
-    TooFewRights,
-
-    /// <summary>The grant of escrow rights is for an earlier run of the holder.</summary>
-    GrantOfEarlierRun,
-}
-
 /// <summary>What a <see cref="CausalReplica"/> asks its host to do.</summary>
 internal abstract record CausalEffect
 {

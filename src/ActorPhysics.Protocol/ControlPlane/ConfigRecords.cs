@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Assignments;
@@ -22,6 +23,11 @@ public sealed record NodeRecord(NodeId Node, string Name, string Address, ZoneNa
     public bool TakesReplicas => !Draining && AbsentSince is null;
 
     internal bool IsRemoved => NodeTombstone.IsAddress(Address);
+
+    /// <summary>The failure domain of its zone. Nodes that name no zone each stand for themselves.</summary>
+    internal FailureDomainId Domain => new(Zone.Value.Length == 0
+        ? Node.Value
+        : HashPoint.Of(System.Text.Encoding.UTF8.GetBytes($"zone:{Zone.Value}")).Value);
 }
 
 public enum SpaceStage

@@ -76,10 +76,6 @@ internal sealed class FoundingSeats
         return Math.Clamp(members - needed, 0, space.Replicas - 1);
     }
 
-    /// <summary>The failure domain of a node's zone. Nodes that name no zone each stand for themselves.</summary>
-    public static FailureDomainId DomainOf(NodeRecord node) =>
-        new(node.Zone.Value.Length == 0 ? node.Node.Value : HashPoint.Of(System.Text.Encoding.UTF8.GetBytes($"zone:{node.Zone.Value}")).Value);
-
     /// <summary>The charter of a group of a space on these nodes: replica 1 on the first, witnesses last; or null with a reason.</summary>
     public static GroupCharter? CharterFor(
         SpaceDescription space, ShardId shard, GroupId group, ImmutableArray<NodeRecord> nodes, KeysAtBirth keys, in CommandPlace place, out string? refusal)
@@ -87,7 +83,7 @@ internal sealed class FoundingSeats
         ImmutableArray<PlacedMember> members =
         [
             .. nodes.Select((node, i) => new PlacedMember(
-                new Member(new ReplicaId((ulong)i + 1), node.Node, i < space.Settings.Replicas ? MemberRole.Voter : MemberRole.Witness), DomainOf(node))),
+                new Member(new ReplicaId((ulong)i + 1), node.Node, i < space.Settings.Replicas ? MemberRole.Voter : MemberRole.Witness), node.Domain)),
         ];
         GroupConfiguration? founding = space.TryConfigure(group, IncarnationOf(group, place), ConfigEpoch.Founding, members, out refusal);
         return founding is null ? null : new GroupCharter($"{space.Name}/{shard}", new MachineName(space.Settings.Specification, space.Settings.Storage).ToString(), founding, keys);
@@ -124,7 +120,7 @@ internal sealed class FoundingSeats
         int crowd = 0;
         foreach (NodeRecord other in chosen)
         {
-            crowd += DomainOf(other) == DomainOf(_nodes[node]) ? 1 : 0;
+            crowd += other.Domain == _nodes[node].Domain ? 1 : 0;
         }
 
         return crowd;

@@ -110,7 +110,7 @@ internal sealed class Growth(ControlDesk desk, ReplicaCountGate gate)
         while (chosen.Count < Copies)
         {
             NodeRecord? next = fit.Where(node => chosen.TrueForAll(other => other != node.Node && !desk.Sight.IsLinkDown(node.Node, other)))
-                .MinBy(node => fit.Count(other => chosen.Contains(other.Node) && FoundingSeats.DomainOf(other) == FoundingSeats.DomainOf(node)));
+                .MinBy(node => fit.Count(other => chosen.Contains(other.Node) && other.Domain == node.Domain));
             if (next is null)
             {
                 return null;

@@ -202,5 +202,5 @@ internal sealed class MovePursuit(ControlDesk desk)
         desk.Propose(new FinishMove(group.Group, move.Id, configuration, givenUp), move.Id.Value);
 
     private FailureDomainId DomainOf(NodeId node) =>
-        desk.State.Nodes.TryGetValue(node, out NodeRecord? record) ? FoundingSeats.DomainOf(record) : new FailureDomainId(node.Value);
+        desk.State.Nodes.TryGetValue(node, out NodeRecord? record) ? record.Domain : new FailureDomainId(node.Value);
 }

@@ -127,7 +127,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
         var nodes = new SortedDictionary<NodeId, ClusterNode>();
         foreach (NodeRecord node in desk.State.Nodes.Values)
         {
-            nodes.Add(node.Node, new ClusterNode(node.Node, FoundingSeats.DomainOf(node), node.Weight, ConditionOf(node)));
+            nodes.Add(node.Node, new ClusterNode(node.Node, node.Domain, node.Weight, ConditionOf(node)));
         }
 
         var groups = ImmutableArray.CreateBuilder<GroupPlacement>();

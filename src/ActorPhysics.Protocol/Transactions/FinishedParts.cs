@@ -102,9 +102,3 @@ internal sealed class FinishedParts
         return bytes;
     }
 }
-
-/// <summary>What a group has forgotten of transactions.</summary>
-/// <param name="Through">Parts whose horizon was later than this are all remembered; <c>default</c> when nothing was ever forgotten.</param>
-/// <param name="LagMs">By how many milliseconds forgetting is behind the log's time, because the log stood still.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ForgottenParts(LogTime Through, ulong LagMs);

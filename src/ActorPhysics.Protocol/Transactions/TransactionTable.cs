@@ -211,10 +211,6 @@ public sealed class TransactionTable
     }
 }
 
-/// <summary>A range that takes no new prepares until then, in log time.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct HandoffBar(KeyRange Range, ShardingKind Kind, LogTime Until);
-
 /// <summary>A transaction table as it was at one moment; immutable.</summary>
 /// <param name="Finished">How parts ended; their order is part of the state.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -123,8 +123,9 @@ internal static class CausalCodec
         Call = new Call { Payload = UnsafeByteOperations.UnsafeWrap(payload), Replicas = (uint)replicas },
     }.ToByteArray();
 
-    public static byte[] Encode(CausalEffect.Reply reply) =>
-        new CallReply { Result = UnsafeByteOperations.UnsafeWrap(reply.Result), Heads = { reply.Heads.Select(ToMessage) } }.ToByteArray();
+    public static byte[] EncodeReply(byte[] result, Dot[] heads) =>
+        new CallReply { Result = UnsafeByteOperations.UnsafeWrap(result), Heads = { heads.Select(ToMessage) } }
+            .ToByteArray();
 
     public static EventSummary Summarize(CausalEvent summarized, bool isStable) => new()
     {

@@ -169,7 +169,7 @@ internal sealed class SnapshotVerifier
         // In chunks, as in a snapshot: Restore must meet the stream that it will meet after a restart.
         var framed = new ParcelBytes();
         using var output = new ParcelOutput(framed);
-        ReplicatedStateFormat.WriteChunks(new HashingWriter(output), bytes.Picture().WriteTo);
+        ChunkWriteStream.WriteAll(new HashingWriter(output), bytes.Picture().WriteTo);
         using Stream source = framed.Picture().OpenRead();
         using var input = new ChunkReadStream(new HashingReader(source));
 

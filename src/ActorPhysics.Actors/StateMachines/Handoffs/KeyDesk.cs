@@ -148,7 +148,7 @@ internal sealed class KeyDesk
                 using (IStateCapture part = copy.Partition(range, Ownership.Kind))
                 {
                     using var output = new ParcelOutput(parcel);
-                    ReplicatedStateFormat.WriteChunks(new HashingWriter(output), part.WriteTo);
+                    ChunkWriteStream.WriteAll(new HashingWriter(output), part.WriteTo);
                 }
 
                 using Stream input = parcel.Picture().OpenRead();

@@ -22,17 +22,17 @@ internal sealed class LegacyLines
         }
     }
 
-    public void Warn()
+    public void Warn(TextWriter notes)
     {
         if (_withoutClock > 0)
         {
-            Console.Error.WriteLine(
+            notes.WriteLine(
                 $"{_withoutClock} lines that repeat a timer or request were exported by the tool of release 0.5.0. {Consequence} Export the "
                 + "backup with this tool, and import it again.");
         }
         else if (_earliestSender < _latestLine)
         {
-            Console.Error.WriteLine(
+            notes.WriteLine(
                 $"Some lines of release 0.5.0 are from an earlier backup than others. {Consequence} Import all lines from one backup, or "
                 + "correct the states that such messages have reached.");
         }

@@ -94,7 +94,8 @@ public sealed class ImportPauseTests
         await using HostCluster cluster = await StartAsync(Host.Standalone, _charges);
         (string ticker, string worker) = await BackUpAndWorkAsync(cluster);
         EntityCaller caller = new(await cluster.ConnectAsync());
-        await new TimerPause(caller, EntityLine.KeyOf("clerk", "ticker"), fileLines: 3).BeginAsync(CancellationToken.None);
+        await new TimerPause(caller, EntityLine.KeyOf("clerk", "ticker"), fileLines: 3, TextWriter.Null)
+            .BeginAsync(CancellationToken.None);
 
         Assert.Contains("has more lines", (await ImportAsync(cluster, [ticker, Idler])).Errors);
         Assert.True(await ArePausedAsync(cluster));

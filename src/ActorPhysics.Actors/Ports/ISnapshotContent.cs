@@ -1,0 +1,13 @@
+using System.ComponentModel;
+using ActorPhysics.Core.Boundaries;
+using ActorPhysics.Core.Coordinates;
+
+namespace ActorPhysics.Actors.Ports;
+
+/// <summary>Content to which somebody comes back. Safe to use from several threads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public interface ISnapshotContent
+{
+    /// <summary>Reads bytes that were verified once. The medium may have lost them since: who reads them knows what they were.</summary>
+    void Read(long offsetBytes, Span<byte> destination);
+}
