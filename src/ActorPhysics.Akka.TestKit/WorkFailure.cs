@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
 
 namespace ActorPhysics.Akka.Testing;
 

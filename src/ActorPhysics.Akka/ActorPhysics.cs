@@ -6,7 +6,8 @@ using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Machines.Effects;
+using ActorPhysics.Nodes.Monitoring;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Remote.Transport.DotNetty;
@@ -14,7 +15,7 @@ using Akka.Remote.Transport.DotNetty;
 namespace ActorPhysics.Akka;
 
 /// <summary>The state machines and effect deliverers of an actor system, as part of its <see cref="ActorSystemSetup"/>.</summary>
-public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers? effects = null) : Setup
+internal sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers? effects = null) : Setup
 {
     public StateMachineRegistry Machines { get; } = machines;
 

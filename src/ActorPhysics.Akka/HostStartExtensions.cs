@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

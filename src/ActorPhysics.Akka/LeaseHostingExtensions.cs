@@ -5,7 +5,7 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Hosting.Coordination;
-using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
+using static ActorPhysics.Nodes.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka;
 

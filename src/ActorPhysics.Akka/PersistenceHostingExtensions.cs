@@ -3,7 +3,7 @@ using ActorPhysics.Akka.Plugins;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence.Hosting;
-using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
+using static ActorPhysics.Nodes.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka;
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Akka;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.AspNetCore;
+using ActorPhysics.Nodes;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;

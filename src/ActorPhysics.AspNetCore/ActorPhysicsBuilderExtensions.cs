@@ -1,8 +1,9 @@
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.AspNetCore;
+using ActorPhysics.Entities.Http.Idempotency;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Http.Idempotency;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Hosting;

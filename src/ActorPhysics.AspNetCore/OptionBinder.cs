@@ -1,10 +1,10 @@
 using System.Reflection;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Binding;
 using Microsoft.Extensions.Configuration;
 
-namespace Microsoft.AspNetCore.Builder;
+namespace ActorPhysics.AspNetCore;
 
 /// <summary>Applies the configuration's section <c>Physics</c> to the options, and explains its mistakes.</summary>
 internal static class OptionBinder

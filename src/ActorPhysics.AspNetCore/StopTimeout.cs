@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
-namespace Microsoft.AspNetCore.Builder;
+namespace ActorPhysics.AspNetCore;
 
 /// <summary>
 /// Gives the host as much time for its stop as the node can take, unless the application has chosen a timeout. The

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
-namespace Microsoft.AspNetCore.Builder;
+namespace ActorPhysics.AspNetCore;
 
 /// <summary>Marks the failures of Kestrel's start, which has no type of exception for a wrong address or a missing certificate.</summary>
 internal sealed class WatchedKestrel(IServer kestrel) : IServer

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Reflection;
 using Akka.Configuration;
 using Akka.Hosting;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -11,7 +12,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
-namespace Microsoft.AspNetCore.Builder;
+namespace ActorPhysics.AspNetCore;
 
 /// <summary>
 /// The web servers start after the node, which has founded or restored a cluster by then. So their ports are tried before it, if they are known.

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 using Azure;
 using Azure.Storage;
 using Azure.Storage.Blobs;

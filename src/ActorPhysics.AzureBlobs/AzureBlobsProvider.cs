@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 using Azure.Identity;
 using Azure.Storage.Blobs;
 

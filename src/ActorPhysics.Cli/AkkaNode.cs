@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Http;
+using ActorPhysics.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;

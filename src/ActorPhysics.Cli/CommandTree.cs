@@ -1,7 +1,7 @@
 using System.CommandLine;
 using ActorPhysics.Cli.Causal;
 using ActorPhysics.Cli.Commands;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 
 namespace ActorPhysics.Cli;
 

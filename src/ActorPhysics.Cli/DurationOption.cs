@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Binding;
 
 namespace ActorPhysics.Cli;
 

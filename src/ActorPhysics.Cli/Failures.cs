@@ -2,8 +2,9 @@ using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Storage;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Transport;
 
 namespace ActorPhysics.Cli;
 

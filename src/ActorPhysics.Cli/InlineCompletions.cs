@@ -1,5 +1,5 @@
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Nodes.Backup.Stores;
 
 namespace ActorPhysics.Cli;
 

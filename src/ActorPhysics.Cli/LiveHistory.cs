@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.History;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli;

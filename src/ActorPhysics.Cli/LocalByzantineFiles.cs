@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Bft;
 

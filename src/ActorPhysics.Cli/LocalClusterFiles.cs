@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime;
 using System.Runtime.InteropServices;
-using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Nodes.Replicas.Runtime;
 
 namespace ActorPhysics.Cli;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Client;

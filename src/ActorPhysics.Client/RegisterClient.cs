@@ -8,7 +8,7 @@ namespace ActorPhysics.Client;
 /// A group that runs the built-in <c>register</c> machine: one value of up to 1 MiB. Writes end as <see cref="ActorPhysicsClient.WriteAsync"/>
 /// does, reads as <see cref="ActorPhysicsClient.ReadAsync"/>; a value beyond its limit is an <see cref="ArgumentException"/>.
 /// </summary>
-public sealed class RegisterClient(ActorPhysicsClient client, GroupId group)
+internal sealed class RegisterClient(ActorPhysicsClient client, GroupId group)
 {
     public GroupId Group { get; } = group;
 

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core;
 
 /// <summary>
 /// The names under which a broken invariant is reported. They are the same in exceptions, in the simulator's findings and in
 /// docs/reference/GLOSSARY.md, so that one search finds the rule, its check and its tests.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InvariantNames
 {
     /// <summary>At most one leader holds authority in one (group, LeaderEpoch).</summary>

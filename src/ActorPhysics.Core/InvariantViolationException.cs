@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core;
 
 /// <summary>
@@ -14,7 +12,6 @@ public sealed class InvariantViolationException(string invariant, string detail)
 }
 
 /// <summary>Checks that stay in every build.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Invariant
 {
     /// <exception cref="InvariantViolationException"><paramref name="holds"/> is false.</exception>

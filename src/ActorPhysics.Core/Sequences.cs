@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Core;
 
@@ -7,8 +6,7 @@ namespace ActorPhysics.Core;
 /// Equality by content for records that hold an <see cref="ImmutableArray{T}"/>, whose own equality compares references. Hashes
 /// are simple and the same in every process: these records are compared, and are never keys of large tables.
 /// </summary>
-[Experimental("APINTERNAL")]
-public static class Sequences
+internal static class Sequences
 {
     public static bool Equal<T>(ImmutableArray<T> a, ImmutableArray<T> b)
         where T : IEquatable<T> =>

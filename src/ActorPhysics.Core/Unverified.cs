@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Core;
@@ -7,7 +6,6 @@ namespace ActorPhysics.Core;
 /// What a decoder yields: a claim of whoever sent the bytes. The value cannot be read; the one way out is a gateway that examines it
 /// (and, like the rest of the protocol, refuses by returning a reason). <c>default</c> claims nothing and is always refused.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct Unverified<T>
     where T : class
 {

@@ -1,4 +1,4 @@
-using ActorPhysics.Http.Overload;
+using ActorPhysics.Entities.Http.Overload;
 
 namespace Microsoft.AspNetCore.Builder;
 

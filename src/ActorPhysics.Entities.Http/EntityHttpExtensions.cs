@@ -1,8 +1,9 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Http;
+using ActorPhysics.Entities.Http.Idempotency;
+using ActorPhysics.Entities.Http.Overload;
 using ActorPhysics.Http;
-using ActorPhysics.Http.Idempotency;
-using ActorPhysics.Http.Overload;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

@@ -1,4 +1,4 @@
-using ActorPhysics.Entities;
+using ActorPhysics.Http;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
-namespace ActorPhysics.Http;
+namespace ActorPhysics.Entities.Http;
 
 /// <summary>Writes server-sent events so that they pass proxies. ASP.NET Core's own writer has no comments, which a quiet stream needs.</summary>
 internal sealed class EventStream(HttpContext http) : IDisposable

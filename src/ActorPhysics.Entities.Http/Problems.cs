@@ -1,12 +1,11 @@
 using ActorPhysics.Client;
-using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Wire.Outbox;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace ActorPhysics.Http;
+namespace ActorPhysics.Entities.Http;
 
 /// <summary>Turns the failures of calls into problem details (RFC 9457).</summary>
 internal static partial class Problems

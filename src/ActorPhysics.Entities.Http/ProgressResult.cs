@@ -1,9 +1,8 @@
 using System.Text.Json;
-using ActorPhysics.Entities;
 using ActorPhysics.Entities.Progress;
 using Microsoft.AspNetCore.Http;
 
-namespace ActorPhysics.Http;
+namespace ActorPhysics.Entities.Http;
 
 /// <summary>The progress of an entity's calls as server-sent events. See docs/guide/entities-progress.md.</summary>
 internal sealed class ProgressResult(ProgressReader reader) : IResult

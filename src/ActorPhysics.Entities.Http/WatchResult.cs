@@ -1,14 +1,13 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text.Json;
-using ActorPhysics.Entities;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
-namespace ActorPhysics.Http;
+namespace ActorPhysics.Entities.Http;
 
 /// <summary>A watch as server-sent events. A browser reconnects by itself when they end, with the id of the last one.</summary>
 /// <param name="watchedId">Null if it watches a prefix.</param>

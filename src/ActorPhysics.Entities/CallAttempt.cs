@@ -4,7 +4,8 @@ using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities;

@@ -1,11 +1,11 @@
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

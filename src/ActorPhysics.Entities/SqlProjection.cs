@@ -135,7 +135,7 @@ public sealed class ProjectionTransaction
 }
 
 /// <summary>Runs a <see cref="SqlProjection{TEvent}"/>.</summary>
-public static class SqlProjections
+internal static class SqlProjections
 {
     /// <summary>
     /// Keeps the tables in step. Any number of processes may run it. It ends only by an exception. See also <c>AddSqlProjection</c>, which starts

@@ -1,5 +1,5 @@
 using System.Text;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities;

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard;
+using ActorPhysics.Nodes.Monitoring;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;

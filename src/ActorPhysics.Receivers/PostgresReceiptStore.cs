@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Data;
 using System.Security.Cryptography;
 using System.Text;
-using ActorPhysics.Actors.Platform;
+using ActorPhysics.Machines.Stores;
 using Npgsql;
 
 namespace ActorPhysics.Receivers;

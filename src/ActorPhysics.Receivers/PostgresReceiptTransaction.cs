@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Machines.Stores;
 using Npgsql;
 
 namespace ActorPhysics.Receivers;

@@ -1,5 +1,5 @@
 using System.Data;
-using ActorPhysics.Actors.Platform;
+using ActorPhysics.Machines.Stores;
 using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Receivers;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Stores;
 
 namespace ActorPhysics.RocksDb;
 

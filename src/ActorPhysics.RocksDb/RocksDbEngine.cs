@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Stores;
 
 namespace ActorPhysics.RocksDb;
 
-/// <summary>Opens databases that share one cache. <see cref="NodeStore"/> finds this class by its name, and makes one instance for the process.</summary>
+/// <summary>Opens databases that share one cache. <c>NodeStore</c> finds this class by its name, and makes one instance for the process.</summary>
 internal sealed class RocksDbEngine : IStoreEngine
 {
     private const int PartitionedIndex = 2;

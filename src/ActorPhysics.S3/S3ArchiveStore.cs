@@ -1,7 +1,7 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 using Amazon.S3;
 using Amazon.S3.Model;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 using Amazon.S3;
 using Amazon.S3.Model;
 

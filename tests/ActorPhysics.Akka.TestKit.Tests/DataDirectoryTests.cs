@@ -1,6 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Hosting;
@@ -61,12 +61,13 @@ public sealed class DataDirectoryTests : IDisposable
             await using WebApplication app = Service([mistyped, archive], environment);
             await app.StartAsync(CancellationToken.None);
             HealthCheckService health = app.Services.GetRequiredService<HealthCheckService>();
-            await Eventually.HoldsAsync(async () => (await health.CheckHealthAsync()).Entries.Values.Any(entry =>
+            await Eventually.HoldsAsync(async () => (await health.CheckHealthAsync(CancellationToken.None)).Entries.Values.Any(entry =>
                 entry.Status == HealthStatus.Unhealthy
                 && $"{entry.Description}".Contains("holds an earlier one", StringComparison.Ordinal)));
             EntityRef anna = app.Services.GetRequiredService<EntityClient>().WithTimeout(TimeSpan.FromSeconds(1))
                 .Get<Account>("anna");
-            await Assert.ThrowsAnyAsync<Client.RequestException>(() => anna.AskAsync(new Deposit("anna", 1)));
+            await Assert.ThrowsAnyAsync<Client.RequestException>(
+                () => anna.AskAsync(new Deposit("anna", 1), cancellation: CancellationToken.None));
             await app.StopAsync(CancellationToken.None);
         }
 

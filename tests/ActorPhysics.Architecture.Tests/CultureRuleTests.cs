@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Code;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Architecture.Tests;

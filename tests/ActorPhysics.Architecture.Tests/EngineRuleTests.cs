@@ -8,11 +8,11 @@ public sealed partial class EngineRuleTests
     private static readonly string[] Machines = ["StateMachines/BuiltIn/", "StateMachines/Streams/"];
 
     // The list of the built-in machines, and what reports on streams to operators.
-    private static readonly string[] Exceptions = ["StateMachineRegistry.cs", "DesignCard.cs", "ConsumerLags.cs"];
+    private static readonly string[] Exceptions = ["BuiltInMachines.cs", "DesignCard.cs", "ConsumerLags.cs"];
 
     [Theory]
-    [InlineData("ActorPhysics.Actors")]
-    [InlineData("ActorPhysics.Node")]
+    [InlineData("ActorPhysics.Machines")]
+    [InlineData("ActorPhysics.Nodes")]
     public void The_engine_names_no_machine(string project)
     {
         string[] engine =

@@ -6,50 +6,29 @@ namespace ActorPhysics.Architecture.Tests;
 /// <summary>The arrows between projects go one way, and the pure half knows nothing but itself (design §2).</summary>
 public sealed class ProjectArrowTests
 {
-    private static readonly SortedDictionary<string, string[]> Allowed = new(StringComparer.Ordinal)
-    {
-        ["Core"] = [],
-        ["Templates"] = [],
-        ["Aspire"] = [],
-        ["Protocol"] = ["Core"],
-        ["Checking"] = ["Core"],
-        ["Contracts"] = [],
-        ["Serialization"] = ["Contracts"],
-        ["Wire"] = ["Contracts", "Serialization", "Core", "Protocol"],
-        ["Analyzers"] = [],
-        ["Actors"] = ["Core", "Protocol", "Wire", "Analyzers"],
-        ["Effects"] = ["Core", "Protocol", "Wire", "Actors"],
-        ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
-        ["Node"] = ["Core", "Protocol", "Checking", "Wire", "Actors", "Effects", "Client"],
-        ["RocksDb"] = ["Actors"],
-        ["S3"] = ["Node"],
-        ["AzureBlobs"] = ["Node"],
-        ["Entities.Machine"] = ["Actors"],
-        ["Entities"] = ["Effects", "Client", "Entities.Machine"],
-        ["Entities.Http"] = ["Entities"],
-        ["Entities.Runtime"] = ["Node", "Entities"],
-        ["Http"] = ["Node", "Client", "Entities.Http", "Entities.Runtime"],
-        ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Entities.Runtime"],
-        ["AspNetCore"] = ["Akka", "Http", "RocksDb"],
-        ["Akka.TestKit"] = ["Akka"],
-        ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Hosting", "Client"],
-        ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client", "Node", "Entities.Runtime"],
-        ["Client"] = ["Core", "Wire"],
-        ["Cli"] = ["Akka", "Hosting", "Http", "RocksDb", "S3", "AzureBlobs", "Client", "Simulation", "Checking"],
-    };
+    private static readonly ILookup<string, string> Drawn = File
+        .ReadLines(Path.Combine(Repository.Root, "docs", "design", "architecture.md"))
+        .Select(line => line.Trim().Split(" --> "))
+        .Where(sides => sides.Length == 2)
+        .SelectMany(sides => sides[1].Split(" & ").Select(target => (Source: sides[0], Target: target)))
+        .ToLookup(arrow => arrow.Source, arrow => arrow.Target);
 
     private static readonly string[] Pure = ["Core", "Protocol", "Checking"];
 
-    public static TheoryData<string> Projects => [.. Directory.GetDirectories(Repository.Folder("src"))
+    private static readonly string[] All = [.. Directory.GetDirectories(Repository.Folder("src"))
         .Select(folder => Path.GetFileName(folder)["ActorPhysics.".Length..])];
+
+    public static TheoryData<string> Projects => [.. All];
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void A_project_refers_only_to_those_below_it(string project)
-    {
-        Assert.True(Allowed.TryGetValue(project, out string[]? below), $"say in this test what {project} may refer to");
-        Assert.Empty(References(project).Except(below));
-    }
+    public void A_project_sees_what_the_picture_shows(string project) =>
+        Assert.Equal(Below(project, each => Drawn[each]), Below(project, References));
+
+    [Fact]
+    public void A_front_end_has_no_consensus_storage_or_checker() => Assert.Equal(
+        ["Analyzers", "Client", "Contracts", "Core", "Entities", "Machines", "Serialization", "Wire"],
+        Below("Entities.Http", References));
 
     [Theory]
     [InlineData("Core")]
@@ -92,17 +71,20 @@ public sealed class ProjectArrowTests
             }
         }
 
-        Assert.Contains("ActorPhysics.Node", loaded);
+        Assert.Contains("ActorPhysics.Nodes", loaded);
         Assert.DoesNotContain("ActorPhysics.Checking", loaded);
     }
 
     [Fact]
     public void Few_projects_see_the_internals_of_others()
     {
-        string[] friends = [.. Allowed.Keys.SelectMany(project => Elements(project, "InternalsVisibleTo"))];
+        string[] friends = [.. All.SelectMany(project => Elements(project, "InternalsVisibleTo"))];
         Assert.InRange(friends.Count(friend => !friend.EndsWith(".Tests", StringComparison.Ordinal)), 1, 45);
         Assert.All(Elements("Serialization", "InternalsVisibleTo"), friend => Assert.EndsWith(".Tests", friend, StringComparison.Ordinal));
     }
+
+    private static string[] Below(string project, Func<string, IEnumerable<string>> arrows) =>
+        [.. arrows(project).SelectMany(each => Below(each, arrows).Append(each)).Distinct().Order(StringComparer.Ordinal)];
 
     private static IEnumerable<string> References(string project) => Elements(project, "ProjectReference")
         .Select(path => Path.GetFileNameWithoutExtension(path.Replace('\\', '/'))["ActorPhysics.".Length..]);

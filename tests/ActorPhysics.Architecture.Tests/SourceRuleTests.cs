@@ -39,15 +39,13 @@ public sealed partial class SourceRuleTests
     {
         string[] places =
         [
-            Path.Combine("ActorPhysics.Hosting", "Journal"), Path.Combine("ActorPhysics.Hosting", "Snapshots"), Path.Combine("ActorPhysics.Hosting", "Storage"),
-            Path.Combine("ActorPhysics.Node", "Backup"), Path.Combine("ActorPhysics.Actors", "Stores"),
+            Path.Combine("ActorPhysics.Nodes", "Storage"), Path.Combine("ActorPhysics.Nodes", "Backup"),
+            Path.Combine("ActorPhysics.Nodes", "Replicas", "Stores"),
         ];
         Assert.Empty(Repository.Sources("src")
             .Where(path => !places.Any(place => path.Contains(place, StringComparison.Ordinal)))
             .Where(path => DiskWrite().IsMatch(File.ReadAllText(path)))
             .Select(path => Path.GetRelativePath(Repository.Root, path))
-            // A node's note that a replica has run, beside its journal.
-            .Except([Path.Combine("src", "ActorPhysics.Hosting", "Nodes", "NodeStorage.cs")])
             // They store nothing of a node: standard output, a copy that is only read, and an empty lock file.
             .Where(path => Path.GetFileName(path) is not ("ConsumeCommand.cs" or "VerifyCommand.cs" or "FileLock.cs"))
             .ToArray());

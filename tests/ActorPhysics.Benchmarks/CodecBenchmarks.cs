@@ -4,14 +4,13 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Frames;
-using ActorPhysics.Wire.Journal;
-using ActorPhysics.Wire.Line;
 using BenchmarkDotNet.Attributes;
 
 namespace ActorPhysics.Benchmarks;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Journal;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 using BenchmarkDotNet.Attributes;
 
 namespace ActorPhysics.Benchmarks;
@@ -44,7 +44,7 @@ public class JournalBenchmarks : IJournalCallback
         _durable.Wait();
     }
 
-    public void Durable(PersistTicket ticket) => _durable.Release();
+    void IJournalCallback.Durable(PersistTicket ticket) => _durable.Release();
 
-    public void Failed(PersistTicket ticket, JournalFault fault) => throw new IOException(fault.ToString());
+    void IJournalCallback.Failed(PersistTicket ticket, JournalFault fault) => throw new IOException(fault.ToString());
 }

@@ -1,5 +1,5 @@
 using System.Text;
-using ActorPhysics.Cli.Entities;
+using ActorPhysics.Entities.Server.Import;
 
 namespace ActorPhysics.Cli.Tests;
 

@@ -9,7 +9,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Xunit.Abstractions;
-using Ended = ActorPhysics.Checking.Isolation.TransactionOutcome;
+using Ended = ActorPhysics.Checking.Isolation.ObservedOutcome;
 
 namespace ActorPhysics.Cli.Tests;
 

@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json.Nodes;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
@@ -9,11 +8,12 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Journal;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Journal;
 using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Cli.Tests;

@@ -10,6 +10,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Machines;

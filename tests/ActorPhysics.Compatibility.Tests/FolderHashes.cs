@@ -1,9 +1,11 @@
 using System.IO.Compression;
-using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Compatibility.Tests.Killed;
-using ActorPhysics.Hosting.Verification;
+using ActorPhysics.Core.ControlPlane;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
+using ActorPhysics.Nodes.Replicas.StateMachines;
+using ActorPhysics.Nodes.Verification;
 using ActorPhysics.Protocol.ControlPlane;
 
 namespace ActorPhysics.Compatibility.Tests;
@@ -78,7 +80,7 @@ internal static class FolderHashes
             yield return (0, log.ReplayFromBirth(machine, charter?.Keys).State);
         }
 
-        foreach (StoredState snapshot in log.Snapshots)
+        foreach (VerifiedState snapshot in log.Snapshots)
         {
             yield return (snapshot.At.Index.Value, log.ReplayFrom(machine, snapshot).State);
         }

@@ -88,15 +88,16 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     {
         Application application = await feed.RestoreAsync([package]);
         Assert.Contains("ActorPhysics.Entities.Client", application.Versions.Keys);
-        Assert.Equal(hasNode, application.Versions.ContainsKey("ActorPhysics.Node"));
-        Assert.Equal(hasNode, application.Versions.ContainsKey("ActorPhysics.Checking"));
+        Assert.Equal(hasNode, application.Versions.ContainsKey("ActorPhysics.Nodes"));
+        Assert.Equal(hasNode, application.Versions.ContainsKey("ActorPhysics.Protocol"));
+        Assert.DoesNotContain("ActorPhysics.Checking", application.Versions.Keys);
     }
 
     [Fact]
     public async Task An_application_cannot_use_what_is_public_only_for_our_other_packages()
     {
         Application application = await feed.RestoreAsync(["ActorPhysics.Client"]);
-        await application.WriteAsync("Program.cs", "Console.WriteLine(ActorPhysics.Serialization.TypeShape.NameOf(typeof(int)));");
+        await application.WriteAsync("Program.cs", "Console.WriteLine(ActorPhysics.Serialization.Json.TypeShape.NameOf(typeof(int)));");
         Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => application.CompileAsync());
         Assert.Contains("error APINTERNAL", failure.Message, StringComparison.Ordinal);
     }

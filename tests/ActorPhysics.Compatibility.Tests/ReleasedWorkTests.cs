@@ -8,11 +8,14 @@ using ActorPhysics.Compatibility.Tests.Work;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Bases;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Backup;
 using static ActorPhysics.Compatibility.Tests.Work.WorkContents;
 
 namespace ActorPhysics.Compatibility.Tests;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Durability.Tests;

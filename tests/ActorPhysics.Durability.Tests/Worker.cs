@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Nodes.Loops;
 
 namespace ActorPhysics.Durability.Tests;
 

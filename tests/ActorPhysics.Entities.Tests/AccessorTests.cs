@@ -1,5 +1,5 @@
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using static ActorPhysics.Entities.Tests.Stored;
 
 namespace ActorPhysics.Entities.Tests;

@@ -1,5 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Stores;
 
 namespace ActorPhysics.Entities.Tests;
 

@@ -1,5 +1,5 @@
 using System.Reflection;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Inspection;
 
 namespace ActorPhysics.Entities.Tests;
 

@@ -3,9 +3,12 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Feed;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Machine.Receipts;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
@@ -282,7 +285,9 @@ public sealed class EntityMachineTests
 
     private Origin Delivery() => new() { Receipt = Bytes("m1"), SentAt = _nowMs };
 
-    private ReplyKind? FirstReply(Origin origin) => Receipts.FirstReply(_machine.Tables, Bytes(High).Span, _machine.Tables.RowOf(Bytes(High).Span), origin, out _)?.Kind;
+    private ReplyKind? FirstReply(Origin origin) =>
+        ReceiptTable.FirstReply(
+            _machine.Tables, Bytes(High).Span, _machine.Tables.RowOf(Bytes(High).Span), origin, out _)?.Kind;
 
     private EntityRequest Commit(string key, params Outcome[] outcomes) =>
         new() { Key = Bytes(key), Commit = new Commit { ExpectedVersion = _machine.Tables.RowOf(Bytes(key).Span).Version, Version = ++_version, Outcomes = { outcomes } } };

@@ -1,6 +1,7 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.Erasures;
+using ActorPhysics.Entities.Server.Machine.Events;
 using ActorPhysics.Entities.Tests.Scheduling;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests;

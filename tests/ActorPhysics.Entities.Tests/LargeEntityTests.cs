@@ -1,12 +1,13 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Machine.Events;
+using ActorPhysics.Entities.Server.Machine.Transit;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Entities.Tests.Scheduling;
-using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;

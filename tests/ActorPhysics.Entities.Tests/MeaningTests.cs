@@ -1,7 +1,7 @@
 using System.Reflection;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.CodeAnalysis;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using static ActorPhysics.Entities.Tests.Stored;
 
 namespace ActorPhysics.Entities.Tests;

@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Progress;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Machine.Progress;
+using ActorPhysics.Entities.Server.Progress;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

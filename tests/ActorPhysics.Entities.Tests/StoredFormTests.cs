@@ -6,7 +6,7 @@ using System.Text.Json.Serialization;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Tests.Generated;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Machines;
 using static ActorPhysics.Entities.Tests.Stored;
 

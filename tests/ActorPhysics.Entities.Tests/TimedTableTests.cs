@@ -1,5 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Entities.Tests;

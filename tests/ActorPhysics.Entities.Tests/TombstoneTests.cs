@@ -1,5 +1,5 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -1,6 +1,6 @@
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Tests.Scheduling;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Stores;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests;

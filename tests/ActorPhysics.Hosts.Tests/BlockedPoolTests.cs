@@ -1,10 +1,11 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Transport;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Requests;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Storage;
 
 namespace ActorPhysics.Hosts.Tests;
 

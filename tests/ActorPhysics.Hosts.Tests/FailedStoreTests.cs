@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Client;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;

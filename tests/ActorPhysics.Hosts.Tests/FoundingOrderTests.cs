@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Founding;
+using ActorPhysics.Nodes.Founding;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;

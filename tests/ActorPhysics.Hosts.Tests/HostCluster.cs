@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
@@ -11,6 +10,8 @@ using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;

@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;

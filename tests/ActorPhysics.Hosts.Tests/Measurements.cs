@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 
 namespace ActorPhysics.Hosts.Tests;
 

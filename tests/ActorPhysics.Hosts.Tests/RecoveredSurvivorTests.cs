@@ -2,7 +2,7 @@ using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Cluster;
 using static ActorPhysics.Hosts.Tests.HostCluster;

@@ -134,7 +134,7 @@ public sealed class SnapshotIsolationTests
             }
 
             Array.ForEach(observed.Appended, key => history.Append(history.Token(key), history.Token(observed.Id)));
-            history.End(Enum.Parse<Checking.Isolation.TransactionOutcome>(observed.Fate.ToString()), observed.End);
+            history.End(Enum.Parse<Checking.Isolation.ObservedOutcome>(observed.Fate.ToString()), observed.End);
         }
 
         return history.Build();

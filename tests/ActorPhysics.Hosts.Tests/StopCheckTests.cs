@@ -2,7 +2,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Requests;
 

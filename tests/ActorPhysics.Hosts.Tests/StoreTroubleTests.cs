@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;

@@ -5,7 +5,7 @@ using System.Text.Json;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Tests.Transport;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Receivers.AspNetCore;
 using Microsoft.AspNetCore.Builder;

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 using Google.Protobuf;

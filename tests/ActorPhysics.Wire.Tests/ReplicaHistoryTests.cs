@@ -4,10 +4,10 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.History;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
-using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Wire.Tests;
 

@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Nodes.Replicas.Stores;
 
 namespace ActorPhysics.Testing;
 

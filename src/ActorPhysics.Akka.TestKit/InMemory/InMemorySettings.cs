@@ -1,9 +1,9 @@
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Hosting;
-using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
+using static ActorPhysics.Nodes.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka.Testing.InMemory;
 

@@ -1,6 +1,6 @@
 using ActorPhysics.Entities.Events;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Entities.Server.Testing;
+using ActorPhysics.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Akka.Testing.InMemory;

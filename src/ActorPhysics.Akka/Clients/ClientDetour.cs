@@ -1,10 +1,10 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Requests;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.Requests;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Platform;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;

@@ -10,7 +10,7 @@ namespace ActorPhysics.Akka.Clustering;
 /// <param name="Counts">Whether majorities count it.</param>
 /// <param name="IsHeard">Nobody finds it unreachable, or it has seen the present gossip.</param>
 /// <param name="Seniority">0 for the oldest member.</param>
-internal sealed record MemberView(string Id, MemberStatus Status, bool Counts, bool IsHeard, int Seniority)
+internal sealed record DowningMember(string Id, MemberStatus Status, bool Counts, bool IsHeard, int Seniority)
 {
     public bool IsLive => Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed);
 
@@ -42,7 +42,7 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
 {
     private readonly Dictionary<string, MonotonicTime> _missingSince = new(StringComparer.Ordinal);
     private readonly HashSet<string> _quarantinedBy = new(StringComparer.Ordinal);
-    private ImmutableArray<MemberView> _members = [];
+    private ImmutableArray<DowningMember> _members = [];
     private HashSet<(string One, string Other)> _broken = [];
     private MonotonicTime _brokenSince;
 
@@ -51,7 +51,7 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
 
     /// <param name="members">In the order of their addresses.</param>
     /// <param name="suspicions">Who finds whom unreachable.</param>
-    public void Observe(MonotonicTime now, ImmutableArray<MemberView> members, IEnumerable<(string Observer, string Subject)> suspicions)
+    public void Observe(MonotonicTime now, ImmutableArray<DowningMember> members, IEnumerable<(string Observer, string Subject)> suspicions)
     {
         _members = members;
         _quarantinedBy.RemoveWhere(id => !IsLive(id));
@@ -116,7 +116,8 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
 
     private bool IsLive(string id) => _members.Any(member => member.Id == id && member.IsLive);
 
-    private IEnumerable<MemberView> LiveWithout(string[] gone) => _members.Where(member => member.IsLive && !gone.Contains(member.Id, StringComparer.Ordinal));
+    private IEnumerable<DowningMember> LiveWithout(string[] gone) =>
+        _members.Where(member => member.IsLive && !gone.Contains(member.Id, StringComparer.Ordinal));
 
     private string[] SilentFor(TimeSpan time, MonotonicTime now) => [.. _members.Select(member => member.Id).Where(id => SilenceOf(id, now) >= time)];
 
@@ -126,12 +127,12 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
     /// </summary>
     private bool HasMajorityWithout(string[] gone)
     {
-        MemberView[] counted = [.. _members.Where(member => member.Counts && member.Status is not (MemberStatus.Exiting or MemberStatus.Removed))];
-        bool IsHere(MemberView member) => member.IsLive && !gone.Contains(member.Id, StringComparer.Ordinal);
-        bool Wins(MemberView[] settled, IEnumerable<MemberView> all) =>
+        DowningMember[] counted = [.. _members.Where(member => member.Counts && member.Status is not (MemberStatus.Exiting or MemberStatus.Removed))];
+        bool IsHere(DowningMember member) => member.IsLive && !gone.Contains(member.Id, StringComparer.Ordinal);
+        bool Wins(DowningMember[] settled, IEnumerable<DowningMember> all) =>
             settled.Count(IsHere) - all.Count(member => !IsHere(member)) is var lead && (lead > 0 || (lead == 0 && settled.Length > 0 && IsHere(settled[0])));
 
-        MemberView[] members = [.. counted.Where(member => !member.IsJoining)];
+        DowningMember[] members = [.. counted.Where(member => !member.IsJoining)];
         return Wins(members, members) && Wins([.. members.Where(member => member.Status != MemberStatus.Leaving)], counted);
     }
 
@@ -140,7 +141,7 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
     {
         List<string> leavers = [];
         List<(string One, string Other)> links = [.. _broken];
-        int LinksAt(MemberView member) => links.Count(link => link.One == member.Id || link.Other == member.Id);
+        int LinksAt(DowningMember member) => links.Count(link => link.One == member.Id || link.Other == member.Id);
         while (links.Count > 0)
         {
             string next = _members.Where(member => LinksAt(member) > 0).MaxBy(member => (!member.Counts, member.Status != MemberStatus.Up, LinksAt(member), member.Seniority))!.Id;

@@ -5,7 +5,7 @@ using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Remoting;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Dialing;
 using Akka.Configuration;
 using Akka.Event;

@@ -1,10 +1,10 @@
 using System.Collections;
 using System.Collections.Immutable;
 using System.Globalization;
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Platform;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Cluster;
@@ -126,7 +126,7 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
         _responders.IntersectWith(_members.Keys);
         bool countsReplicas = CountsReplicas(state);
         List<Member> byAge = [.. state.Members.Order(Member.AgeOrdering)];
-        _rules.Observe(BootClock.Read(), [.. state.Members.Select(member => new MemberView(
+        _rules.Observe(BootClock.Read(), [.. state.Members.Select(member => new DowningMember(
             IdOf(member.UniqueAddress),
             member.Status == MemberStatus.Down && _suspicions.Any(each => each.HasEnded && each.Subject == IdOf(member.UniqueAddress)) ? MemberStatus.Removed : member.Status,
             Counts: !countsReplicas || member.HasRole(ReplicaAwareDowning.ReplicaRole),

@@ -1,8 +1,8 @@
 using System.Globalization;
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Platform;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;

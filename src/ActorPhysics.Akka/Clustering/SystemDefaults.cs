@@ -1,7 +1,7 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Remoting;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using Akka.Configuration;
 
 namespace ActorPhysics.Akka.Clustering;

@@ -1,6 +1,6 @@
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Configuration.Binding;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using Akka.Persistence.Sql;
 using AkkaHocon = Akka.Configuration.Hocon;
 using Config = Akka.Configuration.Config;

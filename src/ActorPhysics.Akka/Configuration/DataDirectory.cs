@@ -1,7 +1,6 @@
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Wal;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Storage;
 using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;

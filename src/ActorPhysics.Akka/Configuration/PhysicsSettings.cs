@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Outbox;

@@ -1,5 +1,5 @@
 using ActorPhysics.Akka.Persistence;
-using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Binding;
 using Akka.Configuration;
 using Akka.Persistence.Snapshot;
 using LinqToDB;

@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Reflection;
-using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Binding;
 using Microsoft.Extensions.Configuration;
 
 namespace ActorPhysics.Akka.Configuration;

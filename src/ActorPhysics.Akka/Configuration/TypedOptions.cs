@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Leases;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Nodes.Configuration;
 using Akka.Configuration;
 
 namespace ActorPhysics.Akka.Configuration;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Effects;
@@ -16,8 +15,7 @@ public sealed record DeliverEffect(EffectDelivery Delivery) : INoSerializationVe
 
 /// <summary>Hands effects to an actor.</summary>
 /// <param name="actor">One of this system, or a selection of one: what a delivery proves does not travel as an object.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ActorEffectDeliverer(ICanTell actor) : IEffectDeliverer
+internal sealed class ActorEffectDeliverer(ICanTell actor) : IEffectDeliverer
 {
     public Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation) =>
         actor.Ask<DeliveryResult>(new DeliverEffect(delivery), Timeout.InfiniteTimeSpan, cancellation);

@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Platform;
 using ActorPhysics.Wire.Machines;
 using Akka;
 using Akka.Actor;

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Binding;
 using ActorPhysics.Wire.Machines;
 using Akka.Actor;
 using Akka.Configuration;

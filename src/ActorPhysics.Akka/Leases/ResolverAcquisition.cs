@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Platform;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.SBR;

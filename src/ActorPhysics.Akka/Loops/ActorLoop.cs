@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Platform;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Replicas.Platform;
+using ActorPhysics.Nodes.Replicas.Runtime;
 using Akka.Actor;
 using Akka.Event;
 

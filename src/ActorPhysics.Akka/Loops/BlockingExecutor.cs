@@ -1,9 +1,9 @@
 using System.Diagnostics;
-using ActorPhysics.Actors.Runtime;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
 using Akka.Configuration;
 using Akka.Dispatch;
-using ILoopWork = ActorPhysics.Actors.Ports.ILoopWork;
+using IRunnable = Akka.Dispatch.IRunnable;
 
 namespace ActorPhysics.Akka.Loops;
 

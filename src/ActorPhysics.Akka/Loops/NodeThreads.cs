@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
 using Akka.Actor;
 using Akka.Dispatch;
+using IRunnable = ActorPhysics.Machines.Runtime.IRunnable;
 using Mailbox = Akka.Dispatch.IRunnable;
 
 namespace ActorPhysics.Akka.Loops;
@@ -63,7 +64,7 @@ internal sealed class NodeThreads
     }
 
     /// <summary>Gives each waiting mailbox a turn of a group loop.</summary>
-    private sealed class MailboxQueue(NodeThreads threads, GroupLoop loop) : ILoopWork, Actors.Ports.IRunnable
+    private sealed class MailboxQueue(NodeThreads threads, GroupLoop loop) : ILoopWork, IRunnable
     {
         private readonly ConcurrentQueue<Mailbox> _waiting = new();
 

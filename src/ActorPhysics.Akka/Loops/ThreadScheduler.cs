@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Nodes.Loops;
 using Akka.Actor;
 using Akka.Actor.Scheduler;
 using Akka.Configuration;

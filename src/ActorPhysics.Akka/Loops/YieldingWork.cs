@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
 
 namespace ActorPhysics.Akka.Loops;
 

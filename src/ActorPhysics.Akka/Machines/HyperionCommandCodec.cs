@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Upgrade;
 using Hyperion;
 using Hyperion.SerializerFactories;
 

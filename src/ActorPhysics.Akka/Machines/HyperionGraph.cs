@@ -3,7 +3,7 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Akka.Machines;

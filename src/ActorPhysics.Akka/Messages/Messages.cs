@@ -1,14 +1,12 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Restore;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Akka.Messages;
 
 /// <summary>What <see cref="PhysicsSerializer"/> writes and reads; nothing else of this library leaves the process or enters the journal.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IPhysicsMessage;
+internal interface IPhysicsMessage;
 
 /// <summary>An encoded message between replicas: a claim, until the receiving replica has examined it.</summary>
 /// <param name="LoadDelay">How far the sending node is behind.</param>

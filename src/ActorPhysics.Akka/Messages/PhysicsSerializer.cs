@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
-using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Akka.Nodes.Upgrade;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Journal;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
@@ -24,8 +24,7 @@ namespace ActorPhysics.Akka.Messages;
 /// name travels, and nothing is read that is not listed here. Only the result in a <see cref="CertifiedReply"/> goes through the serializer that
 /// the application has bound to it, as it does when it travels alone.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+internal sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>Part of the journal's format: never to be changed.</summary>
     internal const int Id = 4711;
@@ -74,7 +73,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         _ => throw new ArgumentException($"{o.GetType().Name} is not an ActorPhysics message", nameof(o)),
     };
 
-    internal static byte[] Serialize(object obj) => obj is StreamEvent recorded ? StreamEventFormat.Encode(recorded) : MessageOf(obj).ToByteArray();
+    internal static byte[] Serialize(object obj) => obj is ReplicaEvent recorded ? StreamEventFormat.Encode(recorded) : MessageOf(obj).ToByteArray();
 
     private static IMessage MessageOf(object obj) => obj switch
     {

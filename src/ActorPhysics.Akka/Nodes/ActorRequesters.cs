@@ -1,8 +1,8 @@
 using System.Text;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Requests;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using Akka.Actor;
 using Akka.Configuration;
 

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Requests;
 

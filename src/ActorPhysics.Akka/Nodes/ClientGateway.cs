@@ -2,9 +2,10 @@ using System.Net;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Loops;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Requests;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 

@@ -7,7 +7,8 @@ namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>
 /// The config actor, at <c>/user/actorphysics/config</c>. It drives membership and placement while this node leads the config group. Its behaviour is
-/// <see cref="Actors.ControlPlane.ConfigActor"/>, which both hosts share; reports, answers and timers reach that through this actor's mailbox.
+/// <see cref="global::ActorPhysics.Nodes.Replicas.ControlPlane.ConfigActor"/>, which both hosts share; reports,
+/// answers and timers reach that through this actor's mailbox.
 /// </summary>
 internal sealed class ConfigActor(StrongBox<ActorLoop> loop) : UntypedActor
 {

@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Runtime.Serialization;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Protobuf;

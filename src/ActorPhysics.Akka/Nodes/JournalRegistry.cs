@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka;
 using Akka.Actor;
 

@@ -1,6 +1,6 @@
 using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Remote;

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using Akka;
 using Akka.Actor;
 using Akka.Event;

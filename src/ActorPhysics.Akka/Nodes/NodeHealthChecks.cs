@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -6,7 +7,8 @@ namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>Reads what the actor system adds to its node's status.</summary>
 internal sealed record HostFindings(
-    Func<string> ClusterSplit, Func<string?> Problem, Func<bool> HasToldMessages, Hosting.Nodes.Deployment Deployment);
+    Func<string> ClusterSplit, Func<string?> Problem, Func<bool> HasToldMessages,
+    global::ActorPhysics.Nodes.Deployment Deployment);
 
 /// <summary>A node's <see cref="Health"/> for Microsoft's health checks, which report an exception as unhealthy.</summary>
 internal static class NodeHealthChecks

@@ -1,6 +1,7 @@
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes;
 using Akka.Actor;
 
 namespace ActorPhysics.Akka.Nodes;
@@ -20,4 +21,4 @@ internal sealed class LeaveOffice : INoSerializationVerificationNeeded
     public static LeaveOffice Instance { get; } = new();
 }
 
-internal sealed record AskCore(Action<Hosting.Nodes.NodeCore> Run) : INoSerializationVerificationNeeded;
+internal sealed record AskCore(Action<NodeCore> Run) : INoSerializationVerificationNeeded;

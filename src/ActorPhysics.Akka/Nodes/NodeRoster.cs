@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Platform;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
+using ActorPhysics.Nodes.Replicas.Platform;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 

@@ -1,7 +1,8 @@
 using ActorPhysics.Akka.Ordering;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
 using Akka;
 using Akka.Actor;
 

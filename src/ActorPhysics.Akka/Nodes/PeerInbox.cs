@@ -2,10 +2,11 @@ using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Event;
@@ -134,7 +135,8 @@ internal sealed class PeerInbox(
     private bool Meet(NodeRequest message)
     {
         bool isIntroduction = ClientRequest.TryRead(message.Request.Span, out ClientRequest request) && request.Kind == RequestKind.NodeReport;
-        if (!isIntroduction || !NodeReportCodec.TryDecode(request.Operation, out NodeReport? report, out _) || report.Node != message.From || !roster.IsAt(report.Address, Sender.Path.Address))
+        if (!isIntroduction || !NodeReportCodec.TryDecode(request.Operation, out HostingReport? report, out _)
+            || report.Node != message.From || !roster.IsAt(report.Address, Sender.Path.Address))
         {
             return false;
         }

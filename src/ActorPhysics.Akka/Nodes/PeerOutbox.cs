@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Messages;
-using ActorPhysics.Wire.Line;
 
 namespace ActorPhysics.Akka.Nodes;
 

@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;

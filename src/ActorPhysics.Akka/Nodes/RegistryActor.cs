@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
 using Akka;
 using Akka.Actor;
 using Akka.Persistence;

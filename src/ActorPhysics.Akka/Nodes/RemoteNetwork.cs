@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 

@@ -11,7 +11,7 @@ internal sealed class NodeTaken : INoSerializationVerificationNeeded
 
 /// <summary>Published on the system's event stream whenever a replica of this node changes its role.</summary>
 /// <param name="Leader">The node of the epoch's leader, as far as the replica knows; <c>default</c> when it does not.</param>
-public sealed record ReplicaRoleChanged(NodeId Node, GroupId Group, Protocol.Line.LineRole Role, LeaderEpoch Epoch, NodeId Leader, string Reason);
+internal sealed record ReplicaRoleChanged(NodeId Node, GroupId Group, Protocol.Line.LineRole Role, LeaderEpoch Epoch, NodeId Leader, string Reason);
 
 /// <summary>Published on the system's event stream when a replica of this node ends.</summary>
 /// <param name="MayReturn">Whether the node recovers it again by itself.</param>

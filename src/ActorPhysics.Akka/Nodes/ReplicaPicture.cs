@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Akka.Nodes.Upgrade;
 using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;

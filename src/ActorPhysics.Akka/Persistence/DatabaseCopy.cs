@@ -2,11 +2,11 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.Serialization;
 using System.Text.RegularExpressions;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Verification;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.Stores;
+using ActorPhysics.Nodes.Verification;
 using Google.Protobuf;
 using Microsoft.Data.Sqlite;
 
@@ -45,7 +45,7 @@ public sealed partial class DatabaseCopy(SqliteConnection connection, string pat
 
     /// <summary>Follows the rules of <see cref="StreamHistory"/> without keeping the records. Returns the damage, if any.</summary>
     /// <param name="events">Visits the events of one manifest after a sequence number, in order.</param>
-    internal static string? ReadRecords(Action<string, long, Action<StreamEvent>> events, Action<ReadOnlyMemory<byte>> take)
+    internal static string? ReadRecords(Action<string, long, Action<ReplicaEvent>> events, Action<ReadOnlyMemory<byte>> take)
     {
         (JournalSequence read, long voidThrough, string? damage) = (JournalSequence.Zero, 0, null);
         try
@@ -59,7 +59,7 @@ public sealed partial class DatabaseCopy(SqliteConnection connection, string pat
             return fault.Message;
         }
 
-        void Visit(StreamEvent recorded)
+        void Visit(ReplicaEvent recorded)
         {
             if (recorded is RecordsDiscarded discarded)
             {
@@ -123,7 +123,7 @@ public sealed partial class DatabaseCopy(SqliteConnection connection, string pat
         },
         take);
 
-    private StoredState ReadSnapshot(string table, string id, SnapshotName name, SnapshotEntry entry)
+    private VerifiedState ReadSnapshot(string table, string id, SnapshotName name, SnapshotEntry entry)
     {
         using var hash = new SnapshotHash(entry.Header.Span);
         ReadOnlyMemory<byte> start = default;
@@ -137,12 +137,13 @@ public sealed partial class DatabaseCopy(SqliteConnection connection, string pat
         }
         catch (Exception fault) when (IsDamage(fault))
         {
-            return StoredState.OfSnapshot(path, name, entry.Header, [], fault.Message);
+            return VerifiedState.OfSnapshot(path, name, entry.Header, [], fault.Message);
         }
 
         Span<byte> sha256 = stackalloc byte[SnapshotChecksum.SizeBytes];
         hash.WriteCurrent(sha256);
-        return StoredState.OfSnapshot(path, name, entry.Header, start.Span, SnapshotHash.ToChecksum(sha256) == entry.Checksum ? null : "its checksum does not match", Content)
+        return VerifiedState.OfSnapshot(path, name, entry.Header, start.Span,
+            SnapshotHash.ToChecksum(sha256) == entry.Checksum ? null : "its checksum does not match", Content)
             .WithCheckpoint(name, start.Span, path + PluginDatabase.StoreSuffix);
 
         IEnumerable<ReadOnlyMemory<byte>> Parts() => Rows($"SELECT snapshot FROM {table} WHERE persistence_id = $id ORDER BY sequence_number", id)

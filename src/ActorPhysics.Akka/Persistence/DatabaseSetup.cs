@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Akka.Persistence.Upgrade;
+using ActorPhysics.Nodes.Configuration;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;

@@ -7,7 +7,7 @@ namespace ActorPhysics.Akka.Persistence;
 /// <param name="Later">The first event of a later incarnation; null when none was found.</param>
 /// <param name="HasGap">Whether a message is missing there: nobody but a later incarnation deletes what follows ours.</param>
 /// <param name="IsWhole">False when more was there than one look reads.</param>
-internal sealed record StreamSeen(StreamEvent? Later, bool HasGap, bool IsWhole) : INoSerializationVerificationNeeded;
+internal sealed record StreamSeen(ReplicaEvent? Later, bool HasGap, bool IsWhole) : INoSerializationVerificationNeeded;
 
 /// <summary>The journal could not be read, or said nothing. The reader has ended: answers that come after all are nobody's.</summary>
 internal sealed record StreamUnreadable(string Reason) : INoSerializationVerificationNeeded;
@@ -27,7 +27,7 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
     private Look _look = new(0, 0);
     private bool _isLooking;
     private string? _trouble;
-    private StreamEvent? _later;
+    private ReplicaEvent? _later;
     private int _read;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -57,7 +57,7 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
                 break;
             case ReplayedMessage replayed:
                 _read++;
-                _later ??= replayed.Persistent.Payload is StreamEvent recorded && recorded.Incarnation > _look.Incarnation ? recorded : null;
+                _later ??= replayed.Persistent.Payload is ReplicaEvent recorded && recorded.Incarnation > _look.Incarnation ? recorded : null;
                 break;
             case RecoverySuccess success:
                 // The highest number was read before the messages: if a later incarnation had begun by then, one of its messages had that number, or a higher one than ours.

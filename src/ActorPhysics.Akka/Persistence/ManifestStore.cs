@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Founding;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Founding;
 using Akka.Actor;
 using Akka.Persistence;
 

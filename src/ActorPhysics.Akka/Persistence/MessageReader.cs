@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;

@@ -1,7 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Wal;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Verification;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Verification;
 
 namespace ActorPhysics.Akka.Persistence;
 

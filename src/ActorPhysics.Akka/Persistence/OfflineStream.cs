@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka.Actor;
 using Akka.Persistence;
 
@@ -34,7 +34,7 @@ internal sealed class OfflineStream(IActorRef actor, PhysicsSettings options, Ca
             () => system.Stop(actor));
     }
 
-    public void Persist(StreamEvent recorded, Action durable)
+    public void Persist(ReplicaEvent recorded, Action durable)
     {
         LastSequenceNr = Ask(recorded);
         durable();
@@ -68,7 +68,7 @@ internal sealed class OfflineStream(IActorRef actor, PhysicsSettings options, Ca
 
         protected override void OnRecover(object message)
         {
-            if (message is StreamEvent recorded)
+            if (message is ReplicaEvent recorded)
             {
                 _history.Add(recorded, LastSequenceNr);
             }
@@ -82,7 +82,7 @@ internal sealed class OfflineStream(IActorRef actor, PhysicsSettings options, Ca
         {
             switch (message)
             {
-                case StreamEvent recorded:
+                case ReplicaEvent recorded:
                     _caller = Sender;
                     Persist(recorded, _ => _caller.Tell(LastSequenceNr));
                     break;

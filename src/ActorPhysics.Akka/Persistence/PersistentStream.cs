@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -7,7 +7,7 @@ namespace ActorPhysics.Akka.Persistence;
 internal interface IStreamPersister
 {
     /// <summary><c>PersistAsync</c>: events become durable one after another, never with a hole.</summary>
-    void Persist(StreamEvent recorded, Action durable);
+    void Persist(ReplicaEvent recorded, Action durable);
 
     /// <summary><c>DeferAsync</c>: runs when everything persisted so far is durable.</summary>
     void Defer(Action durable);

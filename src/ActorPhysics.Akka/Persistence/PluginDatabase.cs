@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Machines.Stores;
 using Akka.Configuration;
 using Google.Protobuf;
 using LinqToDB;
@@ -24,7 +25,7 @@ internal sealed record PluginDatabase(
     public string? OwnTable { get; private init; }
 
     /// <summary>Shared by all writers of the SQLite file. Set on the journal that <see cref="DatabaseSetup"/> returns.</summary>
-    public Actors.Platform.SqliteSync? Sync { get; init; }
+    public SqliteSync? Sync { get; init; }
 
     /// <summary>Those that may hold the data.</summary>
     public string[] Tables => OwnTable is null ? [Table] : [OwnTable, Table];

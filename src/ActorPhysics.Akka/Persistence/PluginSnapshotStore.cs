@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka.Actor;
 using Akka.Persistence;
 

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Boundaries;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Akka.Persistence;
 

@@ -2,7 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.Platform;
+using ActorPhysics.Machines.Stores;
 using Akka.Event;
 using LinqToDB;
 using LinqToDB.Common;

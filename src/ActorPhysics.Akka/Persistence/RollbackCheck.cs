@@ -1,7 +1,7 @@
 using System.Data.Common;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.Platform;
+using ActorPhysics.Machines.Stores;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence.Sql.Config;

@@ -1,5 +1,6 @@
 using System.Data.Common;
-using ActorPhysics.Actors.Platform;
+using ActorPhysics.Machines.Stores;
+using ActorPhysics.Nodes.Replicas.Platform;
 using LinqToDB;
 using Microsoft.Data.Sqlite;
 

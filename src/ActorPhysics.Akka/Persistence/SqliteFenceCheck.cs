@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Platform;
 
 namespace ActorPhysics.Akka.Persistence;
 

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
 
@@ -8,7 +8,7 @@ namespace ActorPhysics.Akka.Persistence;
 /// <summary>The journal's events as messages of akka.proto.</summary>
 internal static class StreamEventFormat
 {
-    public static byte[] Encode(StreamEvent recorded) => recorded switch
+    public static byte[] Encode(ReplicaEvent recorded) => recorded switch
     {
         IncarnationBegan began => new Protos.IncarnationBegan { Incarnation = began.Incarnation, Owner = began.Owner }.ToByteArray(),
         RecordsAppended appended => Encode(appended, prefix: [], omitsLastRest: false),
@@ -30,7 +30,7 @@ internal static class StreamEventFormat
         return new JournalRecord(Encode(appended, prefix, omitsLastRest: !rest.IsEmpty), rest, Guarded: false);
     }
 
-    public static StreamEvent Decode(byte[] bytes, string manifest) => manifest switch
+    public static ReplicaEvent Decode(byte[] bytes, string manifest) => manifest switch
     {
         "begin.1" => PhysicsSerializer.Read(Protos.IncarnationBegan.Parser, bytes, static began => new IncarnationBegan(began.Incarnation, began.Owner)),
         "append.1" => PhysicsSerializer.Read(Protos.RecordsAppended.Parser, bytes, static appended => new RecordsAppended(

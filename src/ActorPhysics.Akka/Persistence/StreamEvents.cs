@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -7,14 +7,14 @@ namespace ActorPhysics.Akka.Persistence;
 /// takes the events of one only, and the other sees whose they are.
 /// </summary>
 /// <param name="Incarnation">Counts the recoveries of the replica; from 1.</param>
-internal abstract record StreamEvent(ulong Incarnation) : Messages.IPhysicsMessage;
+internal abstract record ReplicaEvent(ulong Incarnation) : Messages.IPhysicsMessage;
 
 /// <summary>The fence: persisted before an incarnation says or writes anything else. From here on no former one can persist.</summary>
 /// <param name="Owner">The address of the actor system, for people.</param>
-internal sealed record IncarnationBegan(ulong Incarnation, string Owner) : StreamEvent(Incarnation);
+internal sealed record IncarnationBegan(ulong Incarnation, string Owner) : ReplicaEvent(Incarnation);
 
 /// <summary>Records of the replica's history, appended together.</summary>
-internal sealed record RecordsAppended(ulong Incarnation, JournalSequence First, IReadOnlyList<JournalRecord> Records) : StreamEvent(Incarnation)
+internal sealed record RecordsAppended(ulong Incarnation, JournalSequence First, IReadOnlyList<JournalRecord> Records) : ReplicaEvent(Incarnation)
 {
     public JournalSequence Last => new(First.Value + (ulong)Records.Count - 1);
 }
@@ -27,4 +27,5 @@ internal sealed record RecordsAppended(ulong Incarnation, JournalSequence First,
 /// <param name="VoidThrough">
 /// Messages through this number count no more, and may be deleted. If there is one all the same, a former incarnation has written it since, in vain.
 /// </param>
-internal sealed record RecordsDiscarded(ulong Incarnation, JournalSequence Through, JournalSequence GuardedAt, ReadOnlyMemory<byte> Guarded, long VoidThrough) : StreamEvent(Incarnation);
+internal sealed record RecordsDiscarded(ulong Incarnation, JournalSequence Through, JournalSequence GuardedAt,
+    ReadOnlyMemory<byte> Guarded, long VoidThrough) : ReplicaEvent(Incarnation);

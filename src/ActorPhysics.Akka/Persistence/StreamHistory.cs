@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -15,10 +15,10 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
     private const int MaxKeptBytes = 256 * 1024;
     private const int ReadBytes = 1024 * 1024;
 
-    private readonly List<MessageRun> _recovered = [];
+    private readonly List<PersistedRun> _recovered = [];
 
     // Invariant: their records ascend. Locked, because reads come from other threads.
-    private readonly List<MessageRun> _runs = [];
+    private readonly List<PersistedRun> _runs = [];
     private RecordsDiscarded? _discarded;
     private long _recoveredBytes;
     private JournalVerdict.Corrupt? _damage;
@@ -40,7 +40,7 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
 
     /// <summary>Takes an event that was read back.</summary>
     /// <param name="number">The message's own sequence number in the persistent actor's journal.</param>
-    public void Add(StreamEvent recorded, long number)
+    public void Add(ReplicaEvent recorded, long number)
     {
         Incarnation = Math.Max(Incarnation, recorded.Incarnation);
         Owner = recorded is IncarnationBegan began ? began.Owner : Owner;
@@ -52,7 +52,7 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
         }
         else if (recorded is RecordsAppended appended)
         {
-            var run = MessageRun.Of(appended, number);
+            var run = PersistedRun.Of(appended, number);
             _recoveredBytes += run.Bytes;
             (run with { Guarded = GuardedIn(appended), Message = _recoveredBytes <= MaxKeptBytes ? appended : null }).AddTo(_recovered);
         }
@@ -68,7 +68,7 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
             NoteGuarded(discarded.GuardedAt > JournalSequence.Zero ? new LatestGuarded.Known(discarded.GuardedAt, discarded.Guarded) : null);
         }
 
-        MessageRun[] sound = [.. _recovered.Where(TryContinueWith)];
+        PersistedRun[] sound = [.. _recovered.Where(TryContinueWith)];
         _recovered.Clear();
         _recovered.TrimExcess();
         Next = JournalSequence.Max(Next, DeletedThrough.Next);
@@ -90,11 +90,12 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
     {
         while (true)
         {
-            MessageRun[] runs;
+            PersistedRun[] runs;
             lock (_runs)
             {
                 first = JournalSequence.Max(first, DeletedThrough.Next);
-                int found = _runs.BinarySearch(new MessageRun { Last = first }, Comparer<MessageRun>.Create(static (a, b) => a.Last.CompareTo(b.Last)));
+                int found = _runs.BinarySearch(new PersistedRun { Last = first },
+                    Comparer<PersistedRun>.Create(static (a, b) => a.Last.CompareTo(b.Last)));
                 runs = [.. _runs.Skip(found < 0 ? ~found : found).TakeWhile(run => run.First <= last)];
             }
 
@@ -123,7 +124,7 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
     {
         lock (_runs)
         {
-            MessageRun.Of(appended, number).AddTo(_runs);
+            PersistedRun.Of(appended, number).AddTo(_runs);
         }
     }
 
@@ -141,7 +142,7 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
         }
     }
 
-    private bool TryContinueWith(MessageRun run)
+    private bool TryContinueWith(PersistedRun run)
     {
         if (run.First > Next && run.First <= DeletedThrough.Next)
         {
@@ -162,7 +163,7 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
     }
 
     /// <summary>Visits the runs' records within a range. Returns false at a message that is gone, or that another incarnation has written since.</summary>
-    private bool TryVisit(ReadOnlySpan<MessageRun> runs, JournalSequence first, JournalSequence last, Action<ReplayedRecord> visit)
+    private bool TryVisit(ReadOnlySpan<PersistedRun> runs, JournalSequence first, JournalSequence last, Action<ReplayedRecord> visit)
     {
         Dictionary<long, RecordsAppended> messages = [];
         long readThrough = 0;
@@ -199,7 +200,7 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
     }
 
     /// <summary>A read ends before messages that belong to no run, since their size is unknown.</summary>
-    private static long EndOfRead(ReadOnlySpan<MessageRun> runs)
+    private static long EndOfRead(ReadOnlySpan<PersistedRun> runs)
     {
         int count = 1;
         for (long bytes = runs[0].Bytes; count < runs.Length && bytes < ReadBytes && runs[count].FirstNumber == runs[count - 1].LastNumber + 1; count++)

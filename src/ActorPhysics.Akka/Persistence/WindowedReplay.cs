@@ -17,7 +17,9 @@ internal sealed class WindowedReplay(Func<long, long, Action<IPersistentRepresen
             (long last, long largest) = (Math.Min(to, from + rows - 1), 0);
             await replay(from, last, message =>
             {
-                largest = Math.Max(largest, 1 + (message.Payload is RecordsAppended appended ? MessageRun.Of(appended, message.SequenceNr).Bytes : 0));
+                largest = Math.Max(
+                    largest, 1 + (message.Payload is RecordsAppended appended
+                        ? PersistedRun.Of(appended, message.SequenceNr).Bytes : 0));
                 visit(message);
             }).ConfigureAwait(false);
             from = last + 1;

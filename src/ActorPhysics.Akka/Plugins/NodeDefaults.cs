@@ -34,7 +34,8 @@ internal static class NodeDefaults
     public static bool HasNode(ActorSystem system) => system.Settings.Setup.Get<PhysicsSetup>().HasValue || Sets(system.Settings.Config, "groups", "config.group");
 
     /// <summary>Asking for the node would otherwise start one that nobody wants.</summary>
-    public static bool MayUseNode(ActorSystem system, JournalSettings journal) => HasNode(system) || (journal.StartsNode && IsDefaultJournal(system.Settings.Config));
+    public static bool MayUseNode(ActorSystem system, StreamJournalSettings journal) =>
+        HasNode(system) || (journal.StartsNode && IsDefaultJournal(system.Settings.Config));
 
     /// <summary>Null if the plugins need no config group, or nothing says who founds it. The founders of a cluster are never guessed.</summary>
     private static int? FoundersOf(Settings system)

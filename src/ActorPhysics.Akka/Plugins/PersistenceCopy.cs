@@ -78,7 +78,7 @@ public sealed class PersistenceCopy
 
     /// <summary>Copies what the target lacks. The application may go on writing to the source.</summary>
     public Task<CopyReport> CopyAsync(CancellationToken cancellation = default) =>
-        PassAsync((id, token) => new EntityCopy(_source, _target, _codec, _seen, id, token).CopyAsync(TargetIsUnused), cancellation);
+        PassAsync((id, token) => new PersistenceIdCopy(_source, _target, _codec, _seen, id, token).CopyAsync(TargetIsUnused), cancellation);
 
     /// <summary>Compares the highest sequence number, each event and each snapshot of the source's persistence ids, as both sides have stored them. It changes nothing.</summary>
     public Task<CopyReport> VerifyAsync(CancellationToken cancellation = default) => PassAsync(

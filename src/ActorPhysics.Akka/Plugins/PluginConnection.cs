@@ -14,7 +14,7 @@ namespace ActorPhysics.Akka.Plugins;
 /// <summary>The way to one journal's space, shared with its snapshot store and read journal. Thread-safe.</summary>
 internal sealed class PluginConnection
 {
-    private readonly JournalSettings _settings;
+    private readonly StreamJournalSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly ActorPhysicsClient _client;
     private readonly PhysicsNode? _node;
@@ -23,7 +23,7 @@ internal sealed class PluginConnection
     private readonly Lock _gate = new();
     private Task _opened;
 
-    public PluginConnection(ExtendedActorSystem system, JournalSettings settings)
+    public PluginConnection(ExtendedActorSystem system, StreamJournalSettings settings)
     {
         (_settings, _log) = (settings, system.Log);
         _node = settings.Client is null && NodeDefaults.MayUseNode(system, settings) ? system.GetActorPhysics() : null;

@@ -30,5 +30,8 @@ public sealed class PluginConnections : IExtension
     internal IEnumerable<PluginConnection> InUse => _connections.Values.Select(connection => connection.Value);
 
     internal PluginConnection Of(string journalId) =>
-        _connections.GetOrAdd(journalId, id => new Lazy<PluginConnection>(() => new PluginConnection(_system, JournalSettings.Read(_system.Settings.Config, id)))).Value;
+        _connections.GetOrAdd(
+            journalId, id =>
+                new Lazy<PluginConnection>(() =>
+                    new PluginConnection(_system, StreamJournalSettings.Read(_system.Settings.Config, id)))).Value;
 }

@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
+using static ActorPhysics.Nodes.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka.Plugins;
 

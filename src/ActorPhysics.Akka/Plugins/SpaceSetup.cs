@@ -4,6 +4,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Configuration;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 using Akka.Event;
@@ -11,7 +12,7 @@ using Akka.Event;
 namespace ActorPhysics.Akka.Plugins;
 
 /// <summary>Waits until a journal's space serves, and creates it if it is missing. Several systems may do so at once.</summary>
-internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings settings, ILoggingAdapter log)
+internal sealed class SpaceSetup(ActorPhysicsClient client, StreamJournalSettings settings, ILoggingAdapter log)
 {
     private const int DefaultReplicas = 3;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -90,7 +91,7 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
             Replicas = wanted.Replicas > 0 ? wanted.Replicas : stored.Replicas,
             Storage = settings.FallsBackToMemory ? stored.Storage : wanted.Storage,
         };
-        if (found.Stage == SpaceStage.Serving && Hosting.Configuration.IgnoredSpaceSettings.Describe(declared, found) is { } ignored)
+        if (found.Stage == SpaceStage.Serving && IgnoredSpaceSettings.Describe(declared, found) is { } ignored)
         {
             log.Warning("{0}: {1}", settings.Id, ignored);
         }

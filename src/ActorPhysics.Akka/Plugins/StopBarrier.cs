@@ -22,13 +22,13 @@ internal sealed class StopBarrier
     private readonly TaskCompletionSource _actorsStopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Address[] _others = [];
 
-    private StopBarrier(ExtendedActorSystem system, JournalSettings journal)
+    private StopBarrier(ExtendedActorSystem system, StreamJournalSettings journal)
     {
         (_system, _shutdown, _timeout) = (system, CoordinatedShutdown.Get(system), journal.StopTimeout);
         _responder = system.SystemActorOf(Props.Create(() => new Responder(this)).WithDeploy(Deploy.Local), Uri.EscapeDataString($"stop-{journal.Id}"));
     }
 
-    public static void Start(ExtendedActorSystem system, JournalSettings journal)
+    public static void Start(ExtendedActorSystem system, StreamJournalSettings journal)
     {
         var barrier = new StopBarrier(system, journal);
         barrier._shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "note-journal-users", barrier.NoteMembersAsync);

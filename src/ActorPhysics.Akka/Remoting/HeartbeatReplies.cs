@@ -1,5 +1,5 @@
 using System.Reflection;
-using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Nodes.Replicas.Runtime;
 using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Event;

@@ -1,6 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;

@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
@@ -80,7 +80,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
 
     public static string IdOf(string cluster, JournalStreamId stream) => $"actorphysics/{cluster}/{stream}";
 
-    public void Persist(StreamEvent recorded, Action durable) => PersistAsync(recorded, _ =>
+    public void Persist(ReplicaEvent recorded, Action durable) => PersistAsync(recorded, _ =>
     {
         _hosted.LastMessage = LastSequenceNr;
         Iterate(durable);
@@ -123,7 +123,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
     {
         switch (message)
         {
-            case StreamEvent recorded:
+            case ReplicaEvent recorded:
                 _history.Add(recorded, LastSequenceNr);
                 break;
             case RecoveryCompleted when OutlivesItsJournal && _node.Settings.Wal is null:

@@ -1,5 +1,3 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
@@ -8,7 +6,11 @@ using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Line.Effects;
 using Akka;
 using Akka.Actor;

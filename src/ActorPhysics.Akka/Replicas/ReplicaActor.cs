@@ -1,12 +1,13 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
 using Akka.Actor;
-using LoopReplica = ActorPhysics.Actors.Replicas.ReplicaActor;
+using LoopReplica = ActorPhysics.Nodes.Replicas.ReplicaActor;
 
 namespace ActorPhysics.Akka.Replicas;
 
@@ -114,7 +115,8 @@ internal sealed class ReplicaActor : FencedStreamActor
             else
             {
                 actor._hosted.Fault = _fault;
-                actor.End($"it could not be recovered: {_fault?.Message}", mayReturn: _fault is SnapshotPluginException or JournalUnavailableException or Hosting.Storage.StorageException);
+                actor.End($"it could not be recovered: {_fault?.Message}",
+                    mayReturn: _fault is SnapshotPluginException or JournalUnavailableException or StorageException);
                 Context.Stop(actor._self);
             }
         }

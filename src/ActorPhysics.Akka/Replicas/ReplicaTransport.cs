@@ -1,11 +1,11 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Line.Messages;
-using ActorPhysics.Wire.Line;
 
 namespace ActorPhysics.Akka.Replicas;
 

@@ -1,8 +1,7 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Storage;
 using Akka.Actor;
 using Akka.Configuration;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Akka.Persistence;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Verification;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Verification;
 
 namespace ActorPhysics.Akka.Wal;
 
@@ -41,7 +41,7 @@ public static class WalCopy
             {
                 if (WalFormat.ManifestOf(record.Span) == manifest)
                 {
-                    visit((StreamEvent)WalFormat.Decode(record.Span));
+                    visit((ReplicaEvent)WalFormat.Decode(record.Span));
                 }
             }),
             take);

@@ -1,8 +1,8 @@
 using System.Text;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Akka.Wal;
 

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Nodes.Replicas.Runtime;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;

@@ -1,12 +1,12 @@
 using System.Diagnostics;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
-using ActorPhysics.Hosting.Journal;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Storage.Journal;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Event;

@@ -1,13 +1,13 @@
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
-using ActorPhysics.Hosting.Journal;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Snapshots;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Storage.Journal;
+using ActorPhysics.Nodes.Storage.Snapshots;
 using Akka.Actor;
 using Akka.Event;
 

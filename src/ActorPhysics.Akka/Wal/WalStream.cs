@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.Runtime;
 using Akka.Actor;
 using Akka.Persistence;
 

@@ -8,7 +8,7 @@ namespace ActorPhysics.Checking.Causal;
 /// exactly (Biswas &amp; Enea, "On the Complexity of Checking Transactional Consistency", OOPSLA 2019), in time about linear in reads × sessions
 /// (after AWDIT, Møldrup &amp; Pavlogiannis, PLDI 2025), and the session guarantees of Terry et al. (PDIS 1994).
 /// </summary>
-public static class CausalChecker
+internal static class CausalChecker
 {
     /// <param name="history">What the sessions did.</param>
     /// <param name="budget">Of memory, most of it for vectors, transactions × sessions × 4 bytes: where they exceed it causality is undecided; where

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace ActorPhysics.Checking.Causal;
 
@@ -7,7 +6,7 @@ namespace ActorPhysics.Checking.Causal;
 /// Levels of consistency for sessions of transactions over registers, where a single read or write is a transaction too: the first three
 /// from Biswas &amp; Enea (OOPSLA 2019), the session guarantees from Terry et al. (PDIS 1994).
 /// </summary>
-public enum CausalLevel
+internal enum CausalLevel
 {
     /// <summary>Nobody misses a write that causally precedes what he saw.</summary>
     Causal,
@@ -32,8 +31,7 @@ public enum CausalLevel
 }
 
 /// <summary>Names of the levels, and how they imply each other.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class CausalLevels
+internal static class CausalLevels
 {
     private static readonly ImmutableArray<(CausalLevel Level, string Name)> Table =
     [

@@ -8,7 +8,7 @@ namespace ActorPhysics.Checking.Causal;
 /// <param name="Name">Such as <c>monotonic-reads</c> or <c>causal-reversal</c>.</param>
 /// <param name="Transactions">Those that show it, by their numbers in the <see cref="TransactionHistory"/>.</param>
 /// <param name="Evidence">In lines.</param>
-public sealed record CausalAnomaly(CausalLevel Level, string Name, ImmutableArray<int> Transactions, ImmutableArray<string> Evidence)
+internal sealed record CausalAnomaly(CausalLevel Level, string Name, ImmutableArray<int> Transactions, ImmutableArray<string> Evidence)
 {
     /// <summary>The evidence, and each transaction in one line; lines end in \n.</summary>
     public string Draw(TransactionHistory history)
@@ -19,7 +19,7 @@ public sealed record CausalAnomaly(CausalLevel Level, string Name, ImmutableArra
 }
 
 /// <summary>What was found in sessions of transactions over registers.</summary>
-public sealed class CausalReport
+internal sealed class CausalReport
 {
     private readonly ImmutableDictionary<CausalLevel, Verdict> _verdicts;
 

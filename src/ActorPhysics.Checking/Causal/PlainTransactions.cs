@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using ActorPhysics.Checking.Histories;
 
@@ -9,8 +8,7 @@ namespace ActorPhysics.Checking.Causal;
 /// integers; a line of at least three '-' ends a transaction, one of at least three '=' a session. Everything committed. Transactions
 /// are given the order of the text, which across sessions means nothing: no level that speaks of real time can be judged of it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PlainTransactions
+internal sealed class PlainTransactions
 {
     private readonly List<Operation> _transactions = [];
     private readonly List<Value> _steps = [];

@@ -13,7 +13,7 @@ internal static class ReadFaults
         var found = new Dictionary<string, CausalAnomaly>(StringComparer.Ordinal);
         for (int transaction = 0; transaction < history.Count; transaction++)
         {
-            if (history.Outcome(transaction) != TransactionOutcome.Committed)
+            if (history.Outcome(transaction) != ObservedOutcome.Committed)
             {
                 continue;
             }

@@ -107,7 +107,7 @@ internal sealed class SessionHistory
         {
             bool known = sessionOfProcess.TryGetValue(History.Process(transaction), out int session);
             int before = known ? _sessions[session][^1] : SessionHistory.Origin(History);
-            bool certain = History.Outcome(transaction) == TransactionOutcome.Committed;
+            bool certain = History.Outcome(transaction) == ObservedOutcome.Committed;
             if (!known || !certain)
             {
                 session = _sessions.Count;

@@ -6,11 +6,11 @@ namespace ActorPhysics.Checking.Convergence;
 /// <summary>What a replica shows when all is quiet.</summary>
 /// <param name="Keys">The values that were read of it.</param>
 /// <param name="IsWhole">Whether that is its whole state, so that a key which is not there is absent; else such a key was not read.</param>
-public sealed record ReplicaState(string Replica, ImmutableSortedDictionary<Value, Value> Keys, bool IsWhole);
+internal sealed record ObservedReplica(string Replica, ImmutableSortedDictionary<Value, Value> Keys, bool IsWhole);
 
 /// <summary>A key on which replicas differ.</summary>
 /// <param name="Camps">Who holds which value, the largest camp first; nil where the key is absent.</param>
-public sealed record Divergence(Value Key, ImmutableArray<(Value Value, ImmutableArray<string> Replicas)> Camps)
+internal sealed record Divergence(Value Key, ImmutableArray<(Value Value, ImmutableArray<string> Replicas)> Camps)
 {
     public override string ToString() =>
         $"{Key}: " + string.Join("; ", Camps.Select(camp => $"{camp.Value} at {string.Join(", ", camp.Replicas)}"));
@@ -19,15 +19,15 @@ public sealed record Divergence(Value Key, ImmutableArray<(Value Value, Immutabl
 /// <summary>Whether replicas converged.</summary>
 /// <param name="Verdict">Undecided where no key was read of two replicas, so that there is nothing to compare.</param>
 /// <param name="Divergences">In the order of the keys.</param>
-public sealed record ConvergenceReport(Verdict Verdict, ImmutableArray<Divergence> Divergences);
+internal sealed record ConvergenceReport(Verdict Verdict, ImmutableArray<Divergence> Divergences);
 
 /// <summary>
 /// Compares what replicas show after all updates have reached all of them: replicas that saw the same updates must be in the same state
 /// (Shapiro et al., "Conflict-Free Replicated Data Types", SSS 2011, strong eventual consistency).
 /// </summary>
-public static class ConvergenceChecker
+internal static class ConvergenceChecker
 {
-    public static ConvergenceReport Check(IReadOnlyList<ReplicaState> replicas)
+    public static ConvergenceReport Check(IReadOnlyList<ObservedReplica> replicas)
     {
         var divergences = ImmutableArray.CreateBuilder<Divergence>();
         bool compared = replicas.Count(replica => replica.IsWhole) > 1;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Checking.Histories;
 
 /// <summary>
@@ -8,8 +6,7 @@ namespace ActorPhysics.Checking.Histories;
 /// invocations, a completion belongs to the latest that it fits: of the same function and key, and with a value that differs only where
 /// the invocation has nil; where none has such a value, to the latest of the same function and key. A completion without an invocation makes the history unreadable.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EventPairing
+internal sealed class EventPairing
 {
     private readonly Dictionary<ProcessId, int> _pending = [];
 

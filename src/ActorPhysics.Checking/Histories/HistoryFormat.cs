@@ -1,7 +1,7 @@
 namespace ActorPhysics.Checking.Histories;
 
 /// <summary>A notation for histories.</summary>
-public enum HistoryFormat
+internal enum HistoryFormat
 {
     /// <summary>JSON objects, one a line as a rule; an array around them is tolerated.</summary>
     Json,

@@ -4,7 +4,7 @@ namespace ActorPhysics.Checking.Histories;
 /// Reads a history event by event from bytes that are fed to it in pieces of any size, so that a file need never be in memory as a whole.
 /// Events that no client caused (such as those of Jepsen's nemesis) are left out. After a fault it reads no more.
 /// </summary>
-public sealed class HistoryReader
+internal sealed class HistoryReader
 {
     private readonly FormSplitter _splitter;
     private readonly EventParser _parser;

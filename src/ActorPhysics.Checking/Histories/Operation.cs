@@ -1,7 +1,7 @@
 namespace ActorPhysics.Checking.Histories;
 
 /// <summary>How an operation ended.</summary>
-public enum OperationOutcome
+internal enum OperationOutcome
 {
     /// <summary>It may have taken effect, may yet take effect at any later time, or never: it timed out, crashed, or the history ends first.</summary>
     Unknown,
@@ -24,7 +24,7 @@ public enum OperationOutcome
 /// <param name="CompletionIndex">The completion's number, also that of an info; null where the history ends first.</param>
 /// <param name="InvocationLine">The invocation's line in its file, 0 where it has none.</param>
 /// <param name="CompletionLine">The completion's line, also that of an info; 0 where it has none.</param>
-public sealed record Operation(
+internal sealed record Operation(
     int Ordinal,
     ProcessId Process,
     string Function,

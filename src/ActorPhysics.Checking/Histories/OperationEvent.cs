@@ -1,7 +1,7 @@
 namespace ActorPhysics.Checking.Histories;
 
 /// <summary>What an event says of its operation.</summary>
-public enum EventType
+internal enum EventType
 {
     /// <summary>A process begins an operation.</summary>
     Invoke,
@@ -21,7 +21,7 @@ public enum EventType
 /// <param name="Key">The object that it is done to; nil where a history concerns one object, or where the value tells.</param>
 /// <param name="Value">An invocation's argument, a completion's result.</param>
 /// <param name="Line">The line of its file, from 1; 0 where it was read from none.</param>
-public readonly record struct OperationEvent(
+internal readonly record struct OperationEvent(
     EventIndex Index,
     EventTime Time,
     ProcessId Process,

@@ -10,7 +10,7 @@ namespace ActorPhysics.Checking.Histories;
 /// are texts, its vectors, lists and sets are lists (a set in order), and a number that is no 64-bit integer is the text of its spelling.
 /// Immutable, equal and ordered by content. <c>default</c> is nil. Integers, booleans and nil take no memory beyond the struct.
 /// </summary>
-public readonly struct Value : IEquatable<Value>, IComparable<Value>
+internal readonly struct Value : IEquatable<Value>, IComparable<Value>
 {
     private const uint FnvOffset = 0x811C_9DC5;
     private const uint FnvPrime = 0x0100_0193;

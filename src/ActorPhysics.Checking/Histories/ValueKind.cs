@@ -1,7 +1,7 @@
 namespace ActorPhysics.Checking.Histories;
 
 /// <summary>What a <see cref="Value"/> is; also the first thing that values are ordered by.</summary>
-public enum ValueKind
+internal enum ValueKind
 {
     Nil,
     Boolean,

@@ -4,7 +4,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// What can be wrong with a history of transactions. The G's are Adya's ("Weak Consistency", 1999, §4.2 and §5.3) and Elle's (Kingsbury &amp;
 /// Alvaro, VLDB 2020).
 /// </summary>
-public enum AnomalyKind
+internal enum AnomalyKind
 {
     /// <summary>G0, dirty write: a cycle of ww.</summary>
     WriteCycle,
@@ -62,7 +62,7 @@ public enum AnomalyKind
 }
 
 /// <summary>Which order a cycle needs besides the data.</summary>
-public enum AnomalyScope
+internal enum AnomalyScope
 {
     /// <summary>None.</summary>
     Data,
@@ -75,7 +75,7 @@ public enum AnomalyScope
 }
 
 /// <summary>A kind of anomaly in a scope; its name is that of the literature, such as <c>G-single-item-realtime</c>.</summary>
-public readonly record struct AnomalyType(AnomalyKind Kind, AnomalyScope Scope = AnomalyScope.Data)
+internal readonly record struct AnomalyType(AnomalyKind Kind, AnomalyScope Scope = AnomalyScope.Data)
 {
     public string Name
     {

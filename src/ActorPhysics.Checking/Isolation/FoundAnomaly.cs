@@ -5,7 +5,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// <summary>An anomaly and the transactions that show it.</summary>
 /// <param name="Transactions">By their numbers in the <see cref="TransactionHistory"/>; a cycle in its order.</param>
 /// <param name="Evidence">Why, in lines such as <c>T4 -ww(x: 1 before 2)-> T6</c>.</param>
-public sealed record FoundAnomaly(AnomalyType Type, ImmutableArray<int> Transactions, ImmutableArray<string> Evidence)
+internal sealed record FoundAnomaly(AnomalyType Type, ImmutableArray<int> Transactions, ImmutableArray<string> Evidence)
 {
     /// <summary>The evidence, and each transaction in one line; lines end in \n.</summary>
     public string Draw(TransactionHistory history)

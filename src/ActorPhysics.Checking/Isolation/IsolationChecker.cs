@@ -6,7 +6,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// Alvaro, "Elle", VLDB 2020). What is called violated is violated. That a level holds is exact for lists all of whose appends were read;
 /// for registers it means that nothing which the history tells contradicts it.
 /// </summary>
-public static class IsolationChecker
+internal static class IsolationChecker
 {
     // Flags and groupings beside the history: for lists five flags of each version and two entries of each reader.
     private const long WorkBytesPerOperation = 36;

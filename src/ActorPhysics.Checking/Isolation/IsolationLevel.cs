@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace ActorPhysics.Checking.Isolation;
 
 /// <summary>Levels of isolation, the strongest first.</summary>
-public enum IsolationLevel
+internal enum IsolationLevel
 {
     /// <summary>Serializable in an order that respects real time (Adya 1999, PL-SS).</summary>
     StrictSerializable,
@@ -38,8 +37,7 @@ public enum IsolationLevel
 }
 
 /// <summary>Names of the levels, how they imply each other, and what each forbids.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class IsolationLevels
+internal static class IsolationLevels
 {
     private static readonly ImmutableArray<(IsolationLevel Level, string Name, ImmutableArray<IsolationLevel> Implies)> Table =
     [

@@ -5,7 +5,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// assumption that does not hold of the system makes verdicts unsound; without any, only "initial value first" is known.
 /// </summary>
 [Flags]
-public enum RegisterAssumptions
+internal enum RegisterAssumptions
 {
     None = 0,
 
@@ -21,7 +21,7 @@ public enum RegisterAssumptions
 
 /// <summary>How isolation is judged.</summary>
 /// <param name="SearchBudget">Edges that may be followed in search of drawable cycles; past it cycles are named after what is already proved of them.</param>
-public sealed record IsolationOptions(RegisterAssumptions Assumptions = RegisterAssumptions.None, long SearchBudget = 10_000_000)
+internal sealed record IsolationOptions(RegisterAssumptions Assumptions = RegisterAssumptions.None, long SearchBudget = 10_000_000)
 {
     /// <summary>Past it no level is decided, save those that are violated by what was found until then.</summary>
     public CheckBudget Budget { get; init; } = CheckBudget.Default;

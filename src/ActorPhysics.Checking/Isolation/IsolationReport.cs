@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace ActorPhysics.Checking.Isolation;
 
 /// <summary>What was found in a history of transactions: every anomaly, and with it the verdict of every level.</summary>
-public sealed class IsolationReport
+internal sealed class IsolationReport
 {
     private readonly DependencyGraph? _graph;
     private readonly AnomalyList _anomalies;

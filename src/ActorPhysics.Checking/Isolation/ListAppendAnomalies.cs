@@ -40,7 +40,7 @@ internal sealed class ListAppendAnomalies
         var state = new KeyStates<Expectation>(history.KeyCount);
         for (int transaction = 0; transaction < history.Count; transaction++)
         {
-            if (history.Outcome(transaction) == TransactionOutcome.Committed)
+            if (history.Outcome(transaction) == ObservedOutcome.Committed)
             {
                 search.Judge(transaction, state, readers);
             }
@@ -211,7 +211,7 @@ internal sealed class ListAppendAnomalies
                 {
                     aborted = aborted == None ? element : aborted;
                 }
-                else if (writer >= 0 && _history.Outcome(writer) == TransactionOutcome.Committed && aborted != None)
+                else if (writer >= 0 && _history.Outcome(writer) == ObservedOutcome.Committed && aborted != None)
                 {
                     AddDirtyUpdate(key, aborted, element);
                     aborted = None;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Checking.Histories;
 
 namespace ActorPhysics.Checking.Isolation;
@@ -10,16 +9,14 @@ namespace ActorPhysics.Checking.Isolation;
 /// <param name="AppendsPerKey">After this many a key is put aside for a fresh one, so that lists stay short.</param>
 /// <param name="LostPercent">Transactions whose outcome no client learns; half of them take effect.</param>
 /// <param name="AbortedPercent">Transactions that fail.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WorkloadShape(
+internal sealed record WorkloadShape(
     int Transactions, int Processes = 10, int ActiveKeys = 10, int AppendsPerKey = 32, int MostOperations = 4, int LostPercent = 1, int AbortedPercent = 1);
 
 /// <summary>
 /// Generates histories of list-append transactions that are strict serializable by construction: clients overlap, but each transaction
 /// takes effect at one instant between its invocation and its completion. One seed, one history, on every machine.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ListAppendWorkload
+internal sealed class ListAppendWorkload
 {
     private readonly WorkloadShape _shape;
     private readonly Client[] _clients;

@@ -30,7 +30,7 @@ internal static class LostUpdates
         var seen = new KeyStates<Seen>(history.KeyCount);
         for (int transaction = 0; transaction < history.Count; transaction++)
         {
-            if (history.Outcome(transaction) != TransactionOutcome.Committed)
+            if (history.Outcome(transaction) != ObservedOutcome.Committed)
             {
                 continue;
             }

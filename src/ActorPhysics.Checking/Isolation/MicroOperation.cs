@@ -1,7 +1,7 @@
 namespace ActorPhysics.Checking.Isolation;
 
 /// <summary>What a micro-operation of a transaction does.</summary>
-public enum MicroOperationKind : byte
+internal enum MicroOperationKind : byte
 {
     /// <summary>Adds an element at the end of a key's list.</summary>
     Append,
@@ -19,7 +19,7 @@ public enum MicroOperationKind : byte
 /// <summary>One micro-operation, by the numbers that its <see cref="TransactionHistory"/> gave to keys, elements and versions.</summary>
 /// <param name="Argument">An element, for writes and for reads of a register (<see cref="TransactionHistory.Initial"/> for the value before
 /// all writes); a version of the key's list, for reads of a list; <see cref="TransactionHistory.Unseen"/> for a read whose result is unknown.</param>
-public readonly record struct MicroOperation(MicroOperationKind Kind, int Key, int Argument)
+internal readonly record struct MicroOperation(MicroOperationKind Kind, int Key, int Argument)
 {
     public bool IsWrite => Kind is MicroOperationKind.Append or MicroOperationKind.Write;
 

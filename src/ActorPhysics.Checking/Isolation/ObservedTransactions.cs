@@ -11,8 +11,8 @@ internal static class ObservedTransactions
         var counted = new bool[history.Count];
         for (int transaction = 0; transaction < history.Count; transaction++)
         {
-            counted[transaction] |= history.Outcome(transaction) == TransactionOutcome.Committed;
-            if (history.Outcome(transaction) == TransactionOutcome.Committed)
+            counted[transaction] |= history.Outcome(transaction) == ObservedOutcome.Committed;
+            if (history.Outcome(transaction) == ObservedOutcome.Committed)
             {
                 foreach (MicroOperation operation in history.Operations(transaction))
                 {

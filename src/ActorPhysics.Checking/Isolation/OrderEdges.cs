@@ -18,7 +18,7 @@ internal static class OrderEdges
                 edges.Add(before, transaction, Dependency.Process);
             }
 
-            if (history.Outcome(transaction) == TransactionOutcome.Committed)
+            if (history.Outcome(transaction) == ObservedOutcome.Committed)
             {
                 last[process] = transaction;
             }
@@ -66,7 +66,7 @@ internal static class OrderEdges
 
     private static int[] ByBeginning(TransactionHistory history)
     {
-        int[] order = [.. Enumerable.Range(0, history.Count).Where(t => history.Outcome(t) != TransactionOutcome.Aborted)];
+        int[] order = [.. Enumerable.Range(0, history.Count).Where(t => history.Outcome(t) != ObservedOutcome.Aborted)];
         int[] begun = Array.ConvertAll(order, history.Begun);
         Array.Sort(begun, order);
         return order;
@@ -78,14 +78,14 @@ internal static class OrderEdges
         var who = new List<int>(2 * history.Count);
         for (int transaction = 0; transaction < history.Count; transaction++)
         {
-            if (history.Outcome(transaction) == TransactionOutcome.Aborted)
+            if (history.Outcome(transaction) == ObservedOutcome.Aborted)
             {
                 continue;
             }
 
             moments.Add((long)history.Begun(transaction) << 1);
             who.Add(transaction);
-            if (history.Outcome(transaction) == TransactionOutcome.Committed)
+            if (history.Outcome(transaction) == ObservedOutcome.Committed)
             {
                 moments.Add(((long)history.Ended(transaction) << 1) | 1);
                 who.Add(transaction);

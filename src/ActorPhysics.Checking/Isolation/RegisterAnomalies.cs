@@ -9,7 +9,7 @@ internal static class RegisterAnomalies
         var state = new KeyStates<Register>(history.KeyCount);
         for (int transaction = 0; transaction < history.Count; transaction++)
         {
-            if (history.Outcome(transaction) != TransactionOutcome.Committed)
+            if (history.Outcome(transaction) != ObservedOutcome.Committed)
             {
                 continue;
             }

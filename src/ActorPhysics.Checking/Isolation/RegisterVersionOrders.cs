@@ -107,7 +107,7 @@ internal sealed class RegisterVersionOrders
                 AddPair(pairs, before, access);
             }
 
-            if (_history.Outcome(access.Transaction) == TransactionOutcome.Committed)
+            if (_history.Outcome(access.Transaction) == ObservedOutcome.Committed)
             {
                 last[place] = access;
             }
@@ -147,7 +147,7 @@ internal sealed class RegisterVersionOrders
         {
             frontier.ForEach(before => AddPair(pairs, before, access));
         }
-        else if (_history.Outcome(access.Transaction) == TransactionOutcome.Committed)
+        else if (_history.Outcome(access.Transaction) == ObservedOutcome.Committed)
         {
             frontier.RemoveAll(before => _history.Ended(before.Transaction) < _history.Begun(access.Transaction));
             frontier.Add(access);

@@ -8,7 +8,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// The transactions of a history in flat arrays: keys, written values ("elements") and read lists ("versions") are small integers, so that a
 /// million transactions are judged in tens of bytes each. Made by <see cref="TransactionHistoryBuilder"/>; immutable.
 /// </summary>
-public sealed class TransactionHistory
+internal sealed class TransactionHistory
 {
     /// <summary>The argument of a read that saw a register before all writes.</summary>
     public const int Initial = -1;
@@ -64,7 +64,7 @@ public sealed class TransactionHistory
     /// <summary>About what the tables take.</summary>
     internal long HeldBytes { get; }
 
-    public TransactionOutcome Outcome(int transaction) => _rows[transaction].Outcome;
+    public ObservedOutcome Outcome(int transaction) => _rows[transaction].Outcome;
 
     /// <summary>The session: transactions of one process follow each other.</summary>
     public long Process(int transaction) => _rows[transaction].Process;
@@ -92,7 +92,7 @@ public sealed class TransactionHistory
 
     /// <summary>The writer, unless it aborted.</summary>
     public int LivingWriter(int element) =>
-        _writers[element] is var writer and >= 0 && _rows[writer].Outcome != TransactionOutcome.Aborted ? writer : Nobody;
+        _writers[element] is var writer and >= 0 && _rows[writer].Outcome != ObservedOutcome.Aborted ? writer : Nobody;
 
     /// <summary>The elements of a list that was read, oldest first.</summary>
     public int[] ElementsOf(int version) => Versions.Elements(version);
@@ -139,5 +139,5 @@ public sealed class TransactionHistory
     }
 
     [StructLayout(LayoutKind.Auto)]
-    internal readonly record struct Row(long Process, long Index, int Begun, int Ended, int FirstOperation, TransactionOutcome Outcome);
+    internal readonly record struct Row(long Process, long Index, int Begun, int Ended, int FirstOperation, ObservedOutcome Outcome);
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace ActorPhysics.Checking.Isolation;
@@ -8,8 +7,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// Takes transactions one after another, each as <see cref="Begin"/>, its micro-operations, <see cref="End"/>. Lists that were read are
 /// folded into a tree at once, so memory grows with what was written, not with what was read.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TransactionHistoryBuilder
+internal sealed class TransactionHistoryBuilder
 {
     // A row of each column, and what the tables that number keys and elements take for one.
     private const long RowBytes = 40;
@@ -67,7 +65,7 @@ public sealed class TransactionHistoryBuilder
             throw new InvalidOperationException("The transaction before has not ended.");
         }
 
-        _rows.Add(new TransactionHistory.Row(process, index, begun, int.MaxValue, _operations.Count, TransactionOutcome.Unknown));
+        _rows.Add(new TransactionHistory.Row(process, index, begun, int.MaxValue, _operations.Count, ObservedOutcome.Unknown));
         _open = true;
     }
 
@@ -101,7 +99,7 @@ public sealed class TransactionHistoryBuilder
         _operations.Add(new MicroOperation(MicroOperationKind.ReadValue, KeyNumber(key), TransactionHistory.Unseen));
 
     /// <param name="ended">Its place in the order of events; of no account where the outcome is unknown, for it may end at any later time.</param>
-    public void End(TransactionOutcome outcome, int ended)
+    public void End(ObservedOutcome outcome, int ended)
     {
         if (!_open)
         {
@@ -109,7 +107,7 @@ public sealed class TransactionHistoryBuilder
         }
 
         _open = false;
-        _rows[^1] = _rows[^1] with { Outcome = outcome, Ended = outcome == TransactionOutcome.Unknown ? int.MaxValue : ended };
+        _rows[^1] = _rows[^1] with { Outcome = outcome, Ended = outcome == ObservedOutcome.Unknown ? int.MaxValue : ended };
     }
 
     public TransactionHistory Build()
@@ -162,8 +160,8 @@ public sealed class TransactionHistoryBuilder
         }
 
         // An aborted attempt and its repetition may well write the same value: only the second can have been seen legally.
-        bool beforeAborted = _rows[before].Outcome == TransactionOutcome.Aborted;
-        bool aborted = _rows[transaction].Outcome == TransactionOutcome.Aborted;
+        bool beforeAborted = _rows[before].Outcome == ObservedOutcome.Aborted;
+        bool aborted = _rows[transaction].Outcome == ObservedOutcome.Aborted;
         if (beforeAborted)
         {
             _writers[element] = transaction;

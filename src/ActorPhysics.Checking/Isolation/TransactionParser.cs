@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Checking.Histories;
 
 namespace ActorPhysics.Checking.Isolation;
 
 /// <summary>What the micro-operations of a history work on.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TransactionObjects
+internal enum TransactionObjects
 {
     /// <summary>Lists: <c>["append", k, v]</c> and <c>["r", k, [v …]]</c>, where a committed read of nothing saw the empty list.</summary>
     Lists,
@@ -16,8 +14,7 @@ public enum TransactionObjects
 }
 
 /// <summary>Reads transactions of Jepsen's micro-operations out of a history's operations.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TransactionParser
+internal static class TransactionParser
 {
     /// <param name="fault">Which operation is no transaction, and why; null on success.</param>
     public static TransactionHistory? Parse(IReadOnlyList<Operation> operations, TransactionObjects objects, out HistoryFault? fault) =>
@@ -53,11 +50,11 @@ public static class TransactionParser
         return builder.Build();
     }
 
-    private static TransactionOutcome OutcomeOf(Operation operation) => operation.Outcome switch
+    private static ObservedOutcome OutcomeOf(Operation operation) => operation.Outcome switch
     {
-        OperationOutcome.Ok => TransactionOutcome.Committed,
-        OperationOutcome.Failed => TransactionOutcome.Aborted,
-        _ => TransactionOutcome.Unknown,
+        OperationOutcome.Ok => ObservedOutcome.Committed,
+        OperationOutcome.Failed => ObservedOutcome.Aborted,
+        _ => ObservedOutcome.Unknown,
     };
 
     private static string? Add(TransactionHistoryBuilder builder, Operation operation, TransactionObjects objects, List<ValueToken> tokens)

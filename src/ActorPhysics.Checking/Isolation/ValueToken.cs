@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace ActorPhysics.Checking.Isolation;
@@ -7,8 +6,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// Stands for a written value or a key inside one <see cref="TransactionHistory"/>: an integer stands for itself, anything else for its
 /// place in a table of names. So that values compare as integers and take eight bytes. <c>default</c> is the integer 0.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ValueToken
+internal readonly record struct ValueToken
 {
     private readonly long _bits;
 

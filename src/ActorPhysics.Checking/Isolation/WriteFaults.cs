@@ -32,5 +32,5 @@ internal sealed class WriteFaults
     public bool[] Intermediate { get; }
 
     public static bool IsAborted(TransactionHistory history, int element) =>
-        history.Writer(element) is var writer and >= 0 && history.Outcome(writer) == TransactionOutcome.Aborted;
+        history.Writer(element) is var writer and >= 0 && history.Outcome(writer) == ObservedOutcome.Aborted;
 }

@@ -6,7 +6,7 @@ namespace ActorPhysics.Checking.Linearizability;
 /// <param name="Result">What it answered; means nothing where the outcome is unknown.</param>
 /// <param name="Completed"><see cref="EventPosition.Never"/> where the outcome is unknown: then it may take effect at any time after
 /// <paramref name="Invoked"/>, or never.</param>
-public readonly record struct Call<TOperation, TResult>(
+internal readonly record struct Call<TOperation, TResult>(
     ProcessId Process,
     TOperation Operation,
     TResult? Result,

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace ActorPhysics.Checking.Linearizability;
 
 /// <summary>What a search found: <see cref="Holds"/>, <see cref="Violated"/> or <see cref="Undecided"/>.</summary>
-public abstract record ConsistencyVerdict
+internal abstract record ConsistencyVerdict
 {
     private ConsistencyVerdict()
     {

@@ -4,7 +4,7 @@ namespace ActorPhysics.Checking.Linearizability;
 internal sealed class EagerCalls
 {
     private readonly Part _part;
-    private readonly StateGraph _graph;
+    private readonly ModelGraph _graph;
     private readonly bool[] _pureKinds;
     private readonly List<int> _calls = [];
     private readonly ulong[] _open;
@@ -14,7 +14,7 @@ internal sealed class EagerCalls
     private int[] _versions = [];
     private int _version = 1;
 
-    public EagerCalls(Part part, StateGraph graph, int bitWords)
+    public EagerCalls(Part part, ModelGraph graph, int bitWords)
     {
         (_part, _graph) = (part, graph);
         _open = new ulong[bitWords];
@@ -65,7 +65,7 @@ internal sealed class EagerCalls
             enabled.Clear();
             foreach (int call in _calls)
             {
-                if (_graph.Next(state, _part.KindOf(call)) != StateGraph.Refused)
+                if (_graph.Next(state, _part.KindOf(call)) != ModelGraph.Refused)
                 {
                     enabled[_part.SlotOf(call) >> 6] |= 1UL << _part.SlotOf(call);
                 }

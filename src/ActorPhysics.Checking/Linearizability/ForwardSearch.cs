@@ -21,12 +21,12 @@ internal sealed class ForwardSearch
     private const int MaxAlike = 4;
 
     private readonly Part _part;
-    private readonly StateGraph _graph;
+    private readonly ModelGraph _graph;
     private readonly SearchMeter _meter;
     private readonly SearchMode _mode;
     private readonly ConfigurationLayout _layout;
     private readonly OrderTree _orders;
-    private readonly OpenCalls _open;
+    private readonly PendingOperations _open;
     private readonly EagerCalls _eager;
     private readonly ulong[] _child;
 
@@ -34,12 +34,12 @@ internal sealed class ForwardSearch
     private Frontier _next;
     private readonly Frontier _work;
 
-    public ForwardSearch(Part part, StateGraph graph, SearchMeter meter, SearchMode mode)
+    public ForwardSearch(Part part, ModelGraph graph, SearchMeter meter, SearchMode mode)
     {
         (_part, _graph, _meter, _mode) = (part, graph, meter, mode);
         _layout = new ConfigurationLayout(part, graph.KindCount, countsUses: mode != SearchMode.Lavish);
         _orders = new OrderTree(meter);
-        _open = new OpenCalls(part, _layout, graph.KindCount);
+        _open = new PendingOperations(part, _layout, graph.KindCount);
         _eager = new EagerCalls(part, graph, _layout.BitWords);
         int maxAlike = mode is SearchMode.Frugal or SearchMode.Thrifty ? MaxAlike : int.MaxValue;
         (_current, _next, _work) = (new Frontier(_layout, meter, maxAlike), new Frontier(_layout, meter, maxAlike), new Frontier(_layout, meter, maxAlike));
@@ -57,7 +57,7 @@ internal sealed class ForwardSearch
     public void StartAtBirth()
     {
         Array.Clear(_child);
-        Enter(_current, _child, StateGraph.Initial, OrderTree.Root);
+        Enter(_current, _child, ModelGraph.Initial, OrderTree.Root);
     }
 
     /// <summary>
@@ -137,7 +137,7 @@ internal sealed class ForwardSearch
         List<(int Call, int AtEvent)> path = _orders.PathTo(_current.Nodes[0]);
         List<int> order = new(_part.Count);
         List<int> waiting = [];
-        int state = StateGraph.Initial;
+        int state = ModelGraph.Initial;
         int taken = 0;
         for (int i = 0; i < _part.Events.Length; i++)
         {
@@ -161,7 +161,7 @@ internal sealed class ForwardSearch
 
     private void TakeEager(int state, List<int> waiting, List<int> order) => waiting.RemoveAll(call =>
     {
-        bool enabled = _graph.Next(state, _part.KindOf(call)) != StateGraph.Refused;
+        bool enabled = _graph.Next(state, _part.KindOf(call)) != ModelGraph.Refused;
         if (enabled)
         {
             order.Add(call);
@@ -182,7 +182,7 @@ internal sealed class ForwardSearch
         int kind = _part.KindOf(call);
         for (int i = 0; i < _current.Count; i++)
         {
-            if (_graph.Next(_current.StateOf(i), kind) != StateGraph.Refused)
+            if (_graph.Next(_current.StateOf(i), kind) != ModelGraph.Refused)
             {
                 MarkDone(_current.WordsOf(i), call);
             }
@@ -272,8 +272,8 @@ internal sealed class ForwardSearch
         foreach (int first in _open.FirstOfKinds)
         {
             int call = _open.FirstNotDone(first, _work.WordsOf(entry));
-            int next = call == Nothing ? StateGraph.Refused : _graph.Next(state, _part.KindOf(call));
-            if (next != StateGraph.Refused)
+            int next = call == Nothing ? ModelGraph.Refused : _graph.Next(state, _part.KindOf(call));
+            if (next != ModelGraph.Refused)
             {
                 Follow(entry, call, next, word, bit);
             }

@@ -11,7 +11,7 @@ namespace ActorPhysics.Checking.Linearizability;
 /// calls, in the order of these moments, have the results that the specification gives (Herlihy and Wing, "Linearizability", TOPLAS 1990).
 /// Where no call concerns the whole object each part is judged by itself (theorem 1 there).
 /// </summary>
-public static class Linearizability
+internal static class Linearizability
 {
     // Finding a small witness may cost as much again as the verdict, but no more than this.
     private const long WitnessSteps = 20_000_000;

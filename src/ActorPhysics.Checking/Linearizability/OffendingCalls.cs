@@ -13,7 +13,7 @@ internal sealed class OffendingCalls
     private static readonly int[] WindowEvents = [24, 96, 400];
 
     private readonly Part _part;
-    private readonly StateGraph _graph;
+    private readonly ModelGraph _graph;
     private readonly Func<int, int> _openKindOf;
     private readonly SearchMeter _meter;
     private SearchMode _mode;
@@ -27,7 +27,7 @@ internal sealed class OffendingCalls
     /// <param name="openKindOf">The kind of a kind's operation with an unknown outcome.</param>
     /// <param name="mode">That in which the violation was found.</param>
     /// <param name="failedAt">The event that no configuration survived.</param>
-    private OffendingCalls(Part part, StateGraph graph, Func<int, int> openKindOf, SearchMeter meter, SearchMode mode, int failedAt)
+    private OffendingCalls(Part part, ModelGraph graph, Func<int, int> openKindOf, SearchMeter meter, SearchMode mode, int failedAt)
     {
         (_part, _graph, _openKindOf, _meter, _mode, _failedAt) = (part, graph, openKindOf, meter, mode, failedAt);
     }
@@ -35,7 +35,7 @@ internal sealed class OffendingCalls
     /// <summary>The smallest set that was found, and the story's beginning: an event, and the states possible before it.</summary>
     public sealed record Story(IReadOnlyList<int> Calls, int FromEvent, IReadOnlyList<int> States);
 
-    public static Story Find(Part part, StateGraph graph, Func<int, int> openKindOf, SearchMeter meter, SearchMode mode, int failedAt)
+    public static Story Find(Part part, ModelGraph graph, Func<int, int> openKindOf, SearchMeter meter, SearchMode mode, int failedAt)
     {
         var search = new OffendingCalls(part, graph, openKindOf, meter, mode, failedAt);
         Story? best = null;

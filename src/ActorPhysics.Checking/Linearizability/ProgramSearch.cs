@@ -15,7 +15,7 @@ internal sealed class ProgramSearch
 {
     private readonly ImmutableArray<ProcessProgram> _programs;
     private readonly InterleavedCalls _calls;
-    private readonly StateGraph _graph;
+    private readonly ModelGraph _graph;
     private readonly SearchMeter _meter;
     private readonly ImmutableArray<(int Call, int Program, int After)> _optional;
     private readonly ConfigurationSet _seen;
@@ -26,13 +26,13 @@ internal sealed class ProgramSearch
     private readonly List<Frame> _frames = [];
     private readonly List<(int Rank, int Call, int Choice)> _ranked = [];
 
-    public ProgramSearch(ImmutableArray<ProcessProgram> programs, InterleavedCalls calls, StateGraph graph, SearchMeter meter)
+    public ProgramSearch(ImmutableArray<ProcessProgram> programs, InterleavedCalls calls, ModelGraph graph, SearchMeter meter)
     {
         (_programs, _calls, _graph, _meter) = (programs, calls, graph, meter);
         _optional = [.. programs.SelectMany((program, number) => program.Optional.Select(entry => (entry.Call, number, entry.After)))];
         _firstState = programs.Length + ((_optional.Length + 31) / 32);
         _words = new int[_firstState + calls.Parts];
-        _words.AsSpan(_firstState).Fill(StateGraph.Initial);
+        _words.AsSpan(_firstState).Fill(ModelGraph.Initial);
         _seen = new ConfigurationSet(_words.Length, meter);
     }
 
@@ -89,7 +89,7 @@ internal sealed class ProgramSearch
         _ranked.Clear();
         for (int choice = 0; choice < _programs.Length + _optional.Length; choice++)
         {
-            if (CallOf(choice) is { } call && Next(call) is var after && after != StateGraph.Refused)
+            if (CallOf(choice) is { } call && Next(call) is var after && after != ModelGraph.Refused)
             {
                 // An optional call is offered after all that must take effect, unless it frees one.
                 int rank = Frees(choice, call, after) ? 0 : choice < _programs.Length ? 1 : 2;

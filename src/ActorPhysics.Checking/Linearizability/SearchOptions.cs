@@ -3,7 +3,7 @@ using ActorPhysics.Checking.Models;
 namespace ActorPhysics.Checking.Linearizability;
 
 /// <summary>Bounds of a search and the means it may use.</summary>
-public sealed record SearchOptions
+internal sealed record SearchOptions
 {
     public static SearchOptions Default { get; } = new();
 

@@ -13,7 +13,7 @@ namespace ActorPhysics.Checking.Linearizability;
 /// <remarks>
 /// A call of unknown outcome may take effect at any time after the calls that its process made before, or never, and holds up nothing.
 /// </remarks>
-public static class SequentialConsistency
+internal static class SequentialConsistency
 {
     private const long RealTimeSteps = 20_000_000;
     private const long WitnessSteps = 20_000_000;
@@ -79,7 +79,7 @@ public static class SequentialConsistency
     /// Leaves out as many calls as can be while no order is found, first many at once: a pure call is removed, another becomes one of unknown
     /// outcome. Both only add orders.
     /// </summary>
-    private static int[] Shrink(ImmutableArray<ProcessProgram> programs, InterleavedCalls calls, StateGraph graph, SearchOptions bounds)
+    private static int[] Shrink(ImmutableArray<ProcessProgram> programs, InterleavedCalls calls, ModelGraph graph, SearchOptions bounds)
     {
         List<int> kept = [.. programs.SelectMany(program => program.Calls).Order()];
         long left = Math.Min(bounds.Budget.Steps, WitnessSteps);

@@ -3,7 +3,7 @@ using ActorPhysics.Core.Specifications;
 namespace ActorPhysics.Checking.Linearizability;
 
 /// <summary>The graph of a specification, grown as far as a search looks.</summary>
-internal sealed class SpecificationGraph<TState, TOperation, TResult> : StateGraph
+internal sealed class SpecificationGraph<TState, TOperation, TResult> : ModelGraph
     where TState : IEquatable<TState>
     where TResult : IEquatable<TResult>
 {

@@ -4,7 +4,7 @@ using ActorPhysics.Checking.Histories;
 namespace ActorPhysics.Checking.Linearizability;
 
 /// <summary>Draws operations over time in text: a row for each, with bars where it begins and ends, in the order of events but not to scale.</summary>
-public static class TimeDiagram
+internal static class TimeDiagram
 {
     /// <summary>One operation.</summary>
     /// <param name="Label">Who did it.</param>

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Core.Specifications;
 
 namespace ActorPhysics.Checking.Models;
 
 /// <summary>Accounts between which money moves, all at once: a transfer changes two balances in one step, and a read sees all of them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BankAccounts : Specification<Value, BankAccounts.Operation, Value>
+internal sealed class BankAccounts : Specification<Value, BankAccounts.Operation, Value>
 {
     private BankAccounts(Value initial) => Initial = initial;
 

@@ -11,7 +11,7 @@ using BankCall = Call<BankAccounts.Operation, Value>;
 /// see another total, and all must be linearizable (or sequential). The balances at first are those of an operation <c>init</c>; a history
 /// without one is explained by any balances that explain it.
 /// </summary>
-public sealed class BankModel : ConsistencyModel<Value, BankAccounts.Operation, Value>
+internal sealed class BankModel : ConsistencyModel<Value, BankAccounts.Operation, Value>
 {
     // So many transfers may overlap the read from which the first balances are found: each may or may not have come before it.
     private const int MaxOverlapping = 10;

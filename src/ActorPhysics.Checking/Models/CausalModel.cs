@@ -10,7 +10,7 @@ namespace ActorPhysics.Checking.Models;
 /// <c>write</c> of a key (or of a pair <c>[key value]</c>, or of one nameless register), or transactions <c>txn</c> of <c>["r", k, v]</c>
 /// and <c>["w", k, v]</c>. Every value is written to a key at most once.
 /// </summary>
-public sealed class CausalModel : CheckModel
+internal sealed class CausalModel : CheckModel
 {
     private const int MostInOrder = 100_000;
 

@@ -7,7 +7,7 @@ namespace ActorPhysics.Checking.Models;
 /// A kind of history that can be checked by name: it knows what the functions and values of events mean, and which levels of isolation or
 /// consistency such a history can be held against.
 /// </summary>
-public abstract class CheckModel
+internal abstract class CheckModel
 {
     /// <summary>As the command line names it.</summary>
     public abstract string Name { get; }

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace ActorPhysics.Checking.Models;
 
 /// <summary>The models that histories can be checked by, by their names.</summary>
-public static class CheckModels
+internal static class CheckModels
 {
     private static readonly ImmutableArray<Func<CheckModel>> All =
     [

@@ -1,10 +1,9 @@
-using System.ComponentModel;
 using ActorPhysics.Checking.Isolation;
 
 namespace ActorPhysics.Checking.Models;
 
 /// <summary>What a failed compare-and-set says.</summary>
-public enum FailedCompareAndSet
+internal enum FailedCompareAndSet
 {
     /// <summary>It compared and the value differed, which is information.</summary>
     Compared,
@@ -14,7 +13,7 @@ public enum FailedCompareAndSet
 }
 
 /// <summary>How a history is to be judged.</summary>
-public sealed record CheckOptions
+internal sealed record CheckOptions
 {
     /// <summary>The level to hold the history against; null to find the strongest that holds.</summary>
     public string? Level { get; init; }
@@ -37,11 +36,10 @@ public sealed record CheckOptions
 }
 
 /// <summary>Calls <paramref name="part"/> with each number from 0 to below <paramref name="count"/>, in any order or at once, and returns when all have returned.</summary>
-public delegate void RunParts(int count, Action<int> part);
+internal delegate void RunParts(int count, Action<int> part);
 
 /// <summary>Ways to run independent parts without threads.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class CheckParts
+internal static class CheckParts
 {
     public static void InOrder(int count, Action<int> part)
     {

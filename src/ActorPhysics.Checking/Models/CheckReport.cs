@@ -4,7 +4,7 @@ using ActorPhysics.Checking.Histories;
 namespace ActorPhysics.Checking.Models;
 
 /// <summary>What a model says of a history.</summary>
-public sealed record CheckReport
+internal sealed record CheckReport
 {
     public required Verdict Verdict { get; init; }
 
@@ -35,10 +35,10 @@ public sealed record CheckReport
 }
 
 /// <summary>Whether a history is of a level.</summary>
-public sealed record LevelVerdict(string Level, Verdict Verdict);
+internal sealed record LevelVerdict(string Level, Verdict Verdict);
 
 /// <summary>Something that a level forbids, with the operations that show it.</summary>
 /// <param name="Name">As the literature names it, such as <c>G-single</c>.</param>
 /// <param name="Operations">The smallest set found that shows it, by the numbers of their invocations.</param>
 /// <param name="Drawing">For people: the operations, and why they cannot be; lines end in \n.</param>
-public sealed record Anomaly(string Name, ImmutableArray<EventIndex> Operations, string Drawing);
+internal sealed record Anomaly(string Name, ImmutableArray<EventIndex> Operations, string Drawing);

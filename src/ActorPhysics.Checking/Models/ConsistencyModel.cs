@@ -6,7 +6,7 @@ using ActorPhysics.Core.Specifications;
 namespace ActorPhysics.Checking.Models;
 
 /// <summary>A model whose histories are held against a specification: linearizable, or sequentially consistent.</summary>
-public abstract class ConsistencyModel<TState, TOperation, TResult>(Specification<TState, TOperation, TResult> specification) : CheckModel
+internal abstract class ConsistencyModel<TState, TOperation, TResult>(Specification<TState, TOperation, TResult> specification) : CheckModel
     where TState : IEquatable<TState>
     where TResult : IEquatable<TResult>
 {

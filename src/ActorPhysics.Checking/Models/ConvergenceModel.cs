@@ -8,7 +8,7 @@ namespace ActorPhysics.Checking.Models;
 /// Final reads after quiescence: each process is a replica, a <c>read</c> with a key shows that key, one without a key whose result is a map
 /// shows the replica's whole state. Of several reads of one replica the last counts; writes and unfinished reads do not.
 /// </summary>
-public sealed class ConvergenceModel : CheckModel
+internal sealed class ConvergenceModel : CheckModel
 {
     private const string Convergent = "convergent";
 
@@ -35,7 +35,7 @@ public sealed class ConvergenceModel : CheckModel
     private static CheckReport Check(IReadOnlyList<Operation> operations, SearchMeter meter)
     {
         meter.Checkpoint(0);
-        var states = new SortedDictionary<ProcessId, ReplicaState>();
+        var states = new SortedDictionary<ProcessId, ObservedReplica>();
         var reads = new Dictionary<(string Replica, Value Key), EventIndex>();
         foreach (Operation read in operations.Where(operation => operation is { Outcome: OperationOutcome.Ok, Function: "read" }))
         {
@@ -47,9 +47,12 @@ public sealed class ConvergenceModel : CheckModel
 
             meter.Spend(ReadBytes * (whole ? read.Result.AsMap.Length : 1));
             string replica = read.Process.ToString();
-            ReplicaState known = states.GetValueOrDefault(read.Process) ?? new ReplicaState(replica, ImmutableSortedDictionary<Value, Value>.Empty, IsWhole: false);
+            ObservedReplica known = states.GetValueOrDefault(read.Process)
+                ?? new ObservedReplica(replica, ImmutableSortedDictionary<Value, Value>.Empty, IsWhole: false);
             states[read.Process] = whole
-                ? new ReplicaState(replica, read.Result.AsMap.ToImmutableSortedDictionary(entry => NameOf(entry.Key), entry => entry.Value), IsWhole: true)
+                ? new ObservedReplica(
+                    replica, read.Result.AsMap.ToImmutableSortedDictionary(
+                        entry => NameOf(entry.Key), entry => entry.Value), IsWhole: true)
                 : known with { Keys = known.Keys.SetItem(NameOf(read.Key), read.Result) };
             reads[(replica, whole ? Value.Nil : NameOf(read.Key))] = read.InvocationIndex;
         }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Checking.Histories;
 
 namespace ActorPhysics.Checking.Models;
@@ -7,8 +6,7 @@ namespace ActorPhysics.Checking.Models;
 /// Histories of many independent objects in one file, as Jepsen's <c>independent</c> generators write them: every value is a pair of a key and what is asked
 /// of the object of that key. Each object is judged by itself; the whole is as good as the worst of them.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class IndependentKeys
+internal static class IndependentKeys
 {
     /// <summary>Judges each key's operations by a model of its own.</summary>
     /// <param name="create">Makes the model.</param>

@@ -6,7 +6,7 @@ namespace ActorPhysics.Checking.Models;
 /// Registers that are read, written and compared and set: one, or one for each key. Values of <c>cas</c> are <c>[expected, new]</c>. A nil key
 /// and a read or written pair <c>[key, value]</c> are not told apart here: what a history puts into the field <c>key</c> is the key.
 /// </summary>
-public sealed class RegisterModel : ConsistencyModel<Value, ValueRegister.Operation, ValueRegister.Result>
+internal sealed class RegisterModel : ConsistencyModel<Value, ValueRegister.Operation, ValueRegister.Result>
 {
     private readonly Dictionary<Value, string> _keyNames = [];
 

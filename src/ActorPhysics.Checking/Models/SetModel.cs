@@ -10,7 +10,7 @@ namespace ActorPhysics.Checking.Models;
 /// these, the further elements of the next, and so on. The order within a group is free, so the history is linearizable exactly if no operation
 /// of a later group returned before one of an earlier group was invoked. Time n log n in the elements read.
 /// </summary>
-public sealed class SetModel : CheckModel
+internal sealed class SetModel : CheckModel
 {
     private const string Linearizable = "linearizable";
 

@@ -8,7 +8,7 @@ namespace ActorPhysics.Checking.Models;
 /// Transactions of Jepsen's micro-operations, by <see cref="IsolationChecker"/>. Without a level the history is held against strict
 /// serializability, and the strongest level that holds is named beside every anomaly.
 /// </summary>
-public abstract class TransactionModel : CheckModel
+internal abstract class TransactionModel : CheckModel
 {
     /// <summary>Past this an order takes more room in a report than it is worth.</summary>
     private const int MostInOrder = 100_000;
@@ -99,7 +99,7 @@ public abstract class TransactionModel : CheckModel
 }
 
 /// <summary>Transactions that append to lists and read them whole.</summary>
-public sealed class ListAppendModel : TransactionModel
+internal sealed class ListAppendModel : TransactionModel
 {
     public override string Name => "list-append";
 
@@ -107,7 +107,7 @@ public sealed class ListAppendModel : TransactionModel
 }
 
 /// <summary>Transactions that write and read registers, with unique values.</summary>
-public sealed class RwRegisterModel : TransactionModel
+internal sealed class RwRegisterModel : TransactionModel
 {
     public override string Name => "rw-register";
 

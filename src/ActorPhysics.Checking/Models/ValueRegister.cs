@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Core.Specifications;
 
@@ -8,8 +7,7 @@ namespace ActorPhysics.Checking.Models;
 /// Registers of values as histories of other systems tell of them: absent (nil) at first, one for each key. A compare-and-set that differed
 /// answers that it did, but not what it saw.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ValueRegister : Specification<Value, ValueRegister.Operation, ValueRegister.Result>
+internal sealed class ValueRegister : Specification<Value, ValueRegister.Operation, ValueRegister.Result>
 {
     private ValueRegister()
     {

@@ -5,7 +5,7 @@ using ActorPhysics.Core.Coordinates;
 namespace ActorPhysics.Cli.Bench;
 
 /// <summary>Increments a <see cref="Counter"/> by random amounts through the typed client.</summary>
-internal sealed class CounterWorkload(GroupId group) : IWorkload
+internal sealed class CounterWorkload(GroupId group) : IBenchWorkload
 {
     public string Name => "counter";
 

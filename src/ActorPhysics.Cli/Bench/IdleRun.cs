@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
@@ -50,11 +50,14 @@ internal sealed class IdleRun(IdlePlan plan, Action<string> tell)
 
     private ImmutableArray<NodeAddress> Addresses => [.. Enumerable.Range(0, plan.Nodes).Select(index => new NodeAddress("127.0.0.1", plan.BasePort + index))];
 
-    private async Task<(double StartSeconds, double SilentSeconds, T Result)> WithClusterAsync<T>(string[] files, Func<NodeProcess[], Task<T>> use, CancellationToken cancellation)
+    private async Task<(double StartSeconds, double SilentSeconds, T Result)> WithClusterAsync<T>(
+        string[] files, Func<NodeProgram[], Task<T>> use, CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         LogLevel level = plan.Verbose ? LogLevel.Information : LogLevel.Warning;
-        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart: false, level) { WritesToError = true })];
+        NodeProgram[] processes =
+            [.. files.Select((file, index) =>
+                new NodeProgram($"n{index + 1}", file, restart: false, level) { WritesToError = true })];
         Task<int>[] running = [.. processes.Select(process => process.RunAsync(stop.Token))];
         try
         {
@@ -106,7 +109,7 @@ internal sealed class IdleRun(IdlePlan plan, Action<string> tell)
         }
     }
 
-    private async Task<Measured> MeasureAsync(NodeProcess[] processes, CancellationToken cancellation)
+    private async Task<Measured> MeasureAsync(NodeProgram[] processes, CancellationToken cancellation)
     {
         // What the status took is given back first.
         await Task.Delay(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false);
@@ -140,13 +143,13 @@ internal sealed class IdleRun(IdlePlan plan, Action<string> tell)
         return latencies;
     }
 
-    private IdleNode NodeOf(NodeProcess process, double cores)
+    private IdleNode NodeOf(NodeProgram process, double cores)
     {
         double bytes = process.Running?.WorkingSet64 ?? 0;
         return new IdleNode(process.Name, cores * 100, bytes / (1 << 20), bytes / 1024 / plan.Groups);
     }
 
-    private static TimeSpan CpuOf(NodeProcess process)
+    private static TimeSpan CpuOf(NodeProgram process)
     {
         Process running = process.Running ?? throw new IOException($"{process.Name} has ended");
         running.Refresh();

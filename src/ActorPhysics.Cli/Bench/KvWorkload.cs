@@ -21,7 +21,7 @@ internal readonly record struct KvMix(string Name, double Reads, double Writes, 
 internal sealed record KvPlace(GroupId Group, string? Space);
 
 /// <summary>Reads and writes keys of the <c>kv</c> machine.</summary>
-internal sealed class KvWorkload(KvMix mix, KvPlace place, KeyChooser chooser, int keys, int valueBytes, ReadLevel level) : IWorkload
+internal sealed class KvWorkload(KvMix mix, KvPlace place, KeyChooser chooser, int keys, int valueBytes, ReadLevel level) : IBenchWorkload
 {
     private const int Read = 0;
     private const int Write = 1;

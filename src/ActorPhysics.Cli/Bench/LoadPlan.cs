@@ -9,7 +9,7 @@ namespace ActorPhysics.Cli.Bench;
 internal sealed record LoadPlan(int Clients, int Connections, TimeSpan WarmUp, TimeSpan Duration, double? PerSecond);
 
 /// <summary>What is asked of the cluster. A new kind of benchmark is a workload and a line in <c>BenchCommand</c>.</summary>
-internal interface IWorkload
+internal interface IBenchWorkload
 {
     /// <summary>What it does, in a word or two.</summary>
     string Name { get; }
@@ -34,7 +34,7 @@ internal interface IWorkloadClient
     /// <summary>
     /// Runs one operation to its end, with as few awaits in between as can be: under overload most operations fail, and each await throws again.
     /// </summary>
-    /// <param name="kind">Its place in <see cref="IWorkload.Operations"/>.</param>
+    /// <param name="kind">Its place in <see cref="IBenchWorkload.Operations"/>.</param>
     /// <returns>The last answer, at which nobody looks.</returns>
     /// <exception cref="Client.RequestException">It was refused, or nobody knows what became of it.</exception>
     ValueTask<Client.Reply<ReadOnlyMemory<byte>>> RunAsync(out int kind);

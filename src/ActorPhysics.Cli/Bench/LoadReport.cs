@@ -46,7 +46,7 @@ internal sealed record LoadReport(
     /// <summary>What is wrong with the cluster's state in the end; null when nothing is.</summary>
     public string? Wrong { get; init; }
 
-    public static LoadReport Of(LoadPlan plan, IWorkload workload, int connections, LoadMeter meter, TimeSpan processorTime)
+    public static LoadReport Of(LoadPlan plan, IBenchWorkload workload, int connections, LoadMeter meter, TimeSpan processorTime)
     {
         double seconds = plan.Duration.TotalSeconds;
         HistogramBase all = meter.LatencyOfAll();

@@ -9,7 +9,7 @@ namespace ActorPhysics.Cli.Bench;
 internal readonly record struct LoadProgress(double Done, double PerSecond, long Refused, long Errors);
 
 /// <summary>Drives a cluster with the clients of a workload, and measures.</summary>
-internal sealed class LoadRun(LoadPlan plan, IWorkload workload)
+internal sealed class LoadRun(LoadPlan plan, IBenchWorkload workload)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
 

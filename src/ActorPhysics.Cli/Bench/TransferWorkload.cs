@@ -8,7 +8,7 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Cli.Bench;
 
 /// <summary>Transfers from one account to others: within one group, or, in a space, all of them in different shards as far as there are so many.</summary>
-internal sealed class TransferWorkload(KvPlace place, KeyChooser chooser, int accounts, int parties, bool readsBalances) : IWorkload
+internal sealed class TransferWorkload(KvPlace place, KeyChooser chooser, int accounts, int parties, bool readsBalances) : IBenchWorkload
 {
     // Nobody opens accounts: an absent one has 0, and all have credit.
     private const long Credit = -1_000_000_000_000;

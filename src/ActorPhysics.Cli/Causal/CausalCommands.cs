@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Requests;

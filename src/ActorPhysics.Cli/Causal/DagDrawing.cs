@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Wire.Causal;
 using ActorPhysics.Wire.Protos.Causal;
 

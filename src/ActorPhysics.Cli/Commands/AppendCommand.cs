@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client.Streams;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Cli.Commands;

@@ -1,9 +1,12 @@
 using System.CommandLine;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Backup.Upkeep;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;

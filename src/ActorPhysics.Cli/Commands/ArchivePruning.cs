@@ -1,5 +1,8 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Upkeep;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;

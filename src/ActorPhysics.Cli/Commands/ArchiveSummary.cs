@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Cli.Commands;

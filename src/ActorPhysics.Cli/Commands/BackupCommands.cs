@@ -4,8 +4,12 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
+using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Backup;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Wire.Backup;
 using Spectre.Console;
 

@@ -1,7 +1,10 @@
 using System.CommandLine;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Entities.Migration;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Entities.Server.Backups;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Wire.Backup;
 using Google.Protobuf;
 
@@ -130,7 +133,7 @@ internal sealed class BackupInput(string address, string? time, CancellationToke
         var archive = new ArchiveObjects(_store, cancellation) { Keys = BackupKeys.Load(), ReadRetries = ArchiveObjects.PatientRetries };
         var reader = new ArchiveReader(archive);
         RestoreChoice choice = reader.Find(asked);
-        choice = WithErased ? choice : new ErasureSearch(archive, BackupErasures.Read, () => GroupSpool.In(folder: null)).AddTo(choice);
+        choice = WithErased ? choice : new ArchivedErasureSearch(archive, BackupErasures.Read, () => GroupSpool.In(folder: null)).AddTo(choice);
         Console.Error.WriteLine($"reading the restore point of {ArchiveTime.Text(choice.Manifest.TakenAt)}");
         foreach (string warning in choice.Warnings)
         {

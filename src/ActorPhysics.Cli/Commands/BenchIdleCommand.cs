@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using ActorPhysics.Cli.Bench;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 
 namespace ActorPhysics.Cli.Commands;
 

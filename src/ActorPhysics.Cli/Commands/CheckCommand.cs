@@ -3,7 +3,7 @@ using ActorPhysics.Checking;
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Checking.Isolation;
 using ActorPhysics.Checking.Models;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 
 namespace ActorPhysics.Cli.Commands;
 

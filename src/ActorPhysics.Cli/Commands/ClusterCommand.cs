@@ -80,7 +80,7 @@ internal static class ClusterCommand
             LocalAkkaFiles.Extend(Path.GetFullPath(data), files, basePort, httpPort, journal);
         }
 
-        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart, format: format) { Host = host })];
+        NodeProgram[] processes = [.. files.Select((file, index) => new NodeProgram($"n{index + 1}", file, restart, format: format) { Host = host })];
         Task<int>[] running = [.. processes.Select(process => process.RunAsync(stop.Token))];
         ImmutableArray<NodeAddress> addresses = [.. Enumerable.Range(0, count).Select(index => new NodeAddress("127.0.0.1", basePort + index))];
         Task ready = AnnounceAsync(addresses, LocalByzantineFiles.FlagsOf(data), stop.Token);

@@ -1,9 +1,9 @@
 using System.CommandLine;
-using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using Microsoft.Win32.SafeHandles;
 
 namespace ActorPhysics.Cli.Commands;

@@ -3,7 +3,7 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 
 namespace ActorPhysics.Cli.Commands;

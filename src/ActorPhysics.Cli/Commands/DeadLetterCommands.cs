@@ -4,7 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 

@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Configuration;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Requests;
 

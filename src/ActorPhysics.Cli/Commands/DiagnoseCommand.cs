@@ -5,8 +5,8 @@ using ActorPhysics.Checking.Models;
 using ActorPhysics.Cli.Diagnose;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Diagnostics;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Diagnostics;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;

@@ -3,9 +3,10 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -71,7 +72,7 @@ internal static class EntitiesCommand
         var type = new Argument<string>("type") { Description = "The registered name." };
         var id = new DataArgument("id") { Description = "The entity's id." };
         var json = new Option<bool>("--json") { Description = "Print the line of an export, which has the version." };
-        var past = new PastStates();
+        var past = new BackupStateText();
         const string Description = "Print an entity's state as JSON. Example: actorphysics entities get wallet anna";
         var command = new Command("get", Description) { type, id, json, past.Backup, past.Time, past.WithErased };
         command.SetAction(async (parsed, cancellation) =>
@@ -80,7 +81,7 @@ internal static class EntitiesCommand
             using BackupInput? backup = past.Open(parsed, cancellation);
             if (backup is not null)
             {
-                return PastStates.Print(backup.Sections, key, parsed.GetValue(json));
+                return BackupStateText.Print(backup.Sections, key, parsed.GetValue(json));
             }
 
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
@@ -107,7 +108,7 @@ internal static class EntitiesCommand
     {
         var type = new Argument<string>("type") { Description = "The registered name." };
         var prefix = new Option<string>("--prefix") { Description = "Only ids that begin with this." };
-        var past = new PastStates();
+        var past = new BackupStateText();
         const string Description = "Print the states of a type as JSON Lines. Example: actorphysics entities export wallet --prefix acme/";
         var command = new Command("export", Description) { type, prefix, past.Backup, past.Time, past.WithErased };
         command.SetAction(async (parsed, cancellation) =>

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -4,7 +4,8 @@ using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.History;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Wire.Bft;
 

@@ -2,9 +2,9 @@ using System.Buffers.Text;
 using System.CommandLine;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Bft;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli.Commands;
@@ -24,7 +24,8 @@ internal static class KeyChangeCommands
         command.SetAction(parsed =>
         {
             string keys = parsed.GetValue(publicKeys) is { Length: > 0 } path ? path : throw new ArgumentException("Option '--public-keys' is required.");
-            Vote approval = Sign(GroupKeys.Load(keys), parsed.GetRequiredValue(file), new NodeId(parsed.GetValue(member)), parsed.GetRequiredValue(newKey));
+            BftVote approval = Sign(GroupKeys.Load(keys), parsed.GetRequiredValue(file),
+                new NodeId(parsed.GetValue(member)), parsed.GetRequiredValue(newKey));
             Console.WriteLine($"{approval.Author.Value}:{Convert.ToBase64String(approval.Signature.Span)}");
             return ExitCodes.Done;
         });
@@ -106,11 +107,13 @@ internal static class KeyChangeCommands
             return (new NodeId(node), Convert.FromBase64String(signature));
         }
 
-        Vote approval = Sign(keys, File.Exists(text) ? text : throw new ArgumentException($"'{text}' is neither an approval nor a key file"), member, publicKey);
+        BftVote approval =
+            Sign(keys, File.Exists(text) ? text
+                : throw new ArgumentException($"'{text}' is neither an approval nor a key file"), member, publicKey);
         return (approval.Author, approval.Signature);
     }
 
-    private static Vote Sign(GroupKeys keys, string file, NodeId member, string publicKey)
+    private static BftVote Sign(GroupKeys keys, string file, NodeId member, string publicKey)
     {
         SigningKey key = SigningKey.Load(file);
         NodeId author = keys.Members.FirstOrDefault(each => keys.KeysOf(each)[^1] == key.PublicKey);

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;

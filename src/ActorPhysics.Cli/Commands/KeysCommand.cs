@@ -1,5 +1,5 @@
 using System.CommandLine;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli.Commands;

@@ -8,7 +8,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Causal;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using ActorPhysics.Cli.Bench;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using Spectre.Console;
 
 namespace ActorPhysics.Cli.Commands;
@@ -31,7 +31,7 @@ internal sealed class LoadCommandLine
     public ClusterAccess Access { get; } = new();
 
     /// <summary>Gives a command these options; it then runs what <paramref name="workload"/> makes of the command line.</summary>
-    public void AddTo(Command command, Func<ParseResult, IWorkload> workload)
+    public void AddTo(Command command, Func<ParseResult, IBenchWorkload> workload)
     {
         foreach (Option option in new Option[] { _clients, _connections, _seconds, _warmUp, _rate, _percentiles, _json })
         {
@@ -52,7 +52,7 @@ internal sealed class LoadCommandLine
         }
     }
 
-    private async Task<int> RunAsync(ParseResult parsed, IWorkload workload, CancellationToken cancellation)
+    private async Task<int> RunAsync(ParseResult parsed, IBenchWorkload workload, CancellationToken cancellation)
     {
         var plan = new LoadPlan(
             parsed.GetValue(_clients), parsed.GetValue(_connections), _warmUp.Of(parsed), _seconds.Of(parsed),

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Http;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Cli.Commands;

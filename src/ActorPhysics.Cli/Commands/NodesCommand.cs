@@ -3,7 +3,7 @@ using System.CommandLine.Parsing;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 
 namespace ActorPhysics.Cli.Commands;

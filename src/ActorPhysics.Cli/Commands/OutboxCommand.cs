@@ -4,7 +4,9 @@ using System.Text;
 using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 

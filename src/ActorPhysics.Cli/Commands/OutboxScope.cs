@@ -4,7 +4,7 @@ using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;
 

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Outbox;
 
 namespace ActorPhysics.Cli.Commands;

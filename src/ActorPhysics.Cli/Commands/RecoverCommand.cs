@@ -6,8 +6,8 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
-using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
 

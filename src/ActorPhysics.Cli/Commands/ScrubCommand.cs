@@ -1,9 +1,11 @@
 using System.CommandLine;
 using System.Diagnostics;
 using ActorPhysics.Cli.Entities;
+using ActorPhysics.Cli.Entities.Upgrade;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes;
 
 namespace ActorPhysics.Cli.Commands;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text;
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Client;
+using ActorPhysics.Nodes.Replicas.Platform;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;

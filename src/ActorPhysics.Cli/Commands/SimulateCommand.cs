@@ -6,7 +6,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Cli.Diagnose;
 using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Cli.Simulate;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Simulation.Bft;
 using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Escrow;

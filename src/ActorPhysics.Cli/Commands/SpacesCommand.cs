@@ -7,7 +7,8 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Configuration;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli.Commands;

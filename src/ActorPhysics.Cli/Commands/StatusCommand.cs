@@ -4,7 +4,8 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Requests;
 using Spectre.Console;
@@ -150,7 +151,7 @@ internal static class StatusCommand
             Console.WriteLine($"{report.Status!.Node} is starting: {report.Status.GroupsStarted} of {report.Status.GroupsToStart} groups have started");
         }
 
-        foreach (Protocol.ControlPlane.ControlWait wait in reports.SelectMany(report => report.Status?.Waits ?? []))
+        foreach (Core.ControlPlane.ControlWait wait in reports.SelectMany(report => report.Status?.Waits ?? []))
         {
             Console.WriteLine(wait);
         }

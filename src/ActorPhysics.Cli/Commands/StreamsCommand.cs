@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client.Streams;
-using ActorPhysics.Hosting.Configuration.Binding;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Configuration.Binding;
 
 namespace ActorPhysics.Cli.Commands;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Requests;
 

@@ -2,8 +2,9 @@ using System.Buffers.Text;
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Verification;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Verification;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli.Commands;

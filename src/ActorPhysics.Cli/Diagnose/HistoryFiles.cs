@@ -3,7 +3,7 @@ using ActorPhysics.Checking;
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Checking.Models;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Nodes.Diagnostics;
 
 namespace ActorPhysics.Cli.Diagnose;
 
@@ -45,7 +45,9 @@ internal static class HistoryFiles
     {
         try
         {
-            Receipt[] receipts = [.. File.ReadLines(path).Index().Where(line => !string.IsNullOrWhiteSpace(line.Item)).Select(line => Parse(line.Item, line.Index + 1))];
+            SeenReceipt[] receipts =
+                [.. File.ReadLines(path).Index().Where(line => !string.IsNullOrWhiteSpace(line.Item))
+                    .Select(line => Parse(line.Item, line.Index + 1))];
             return receipts.Length == 0
                 ? throw new FormatException("the history has no effects")
                 : ([.. HistoryRules.OfReceiver(receipts)], [$"{receipts.Length} request(s) in {path}: that no effect was executed twice or under an old token, or came with two bodies."]);
@@ -65,7 +67,7 @@ internal static class HistoryFiles
     private static bool Appends(Operation transaction) => transaction.Argument.Kind == ValueKind.List
         && transaction.Argument.AsList.Any(step => step.Kind == ValueKind.List && step.AsList.FirstOrDefault() == Value.Of("append"));
 
-    private static Receipt Parse(string text, int line)
+    private static SeenReceipt Parse(string text, int line)
     {
         try
         {
@@ -75,7 +77,8 @@ internal static class HistoryFiles
             FencingToken? token = Field("token")?.GetString() is not { } given ? null
                 : FencingToken.TryParse(given, out FencingToken parsed) ? parsed
                 : throw new JsonException("\"token\" must be a Fencing-Token such as 1.0.7");
-            return new Receipt(line, Field("key")?.GetString() ?? throw new JsonException("\"key\" is missing"), token, Field("body")?.ToString(), Field("executed")?.GetBoolean() ?? true);
+            return new SeenReceipt(line, Field("key")?.GetString() ?? throw new JsonException("\"key\" is missing"),
+                token, Field("body")?.ToString(), Field("executed")?.GetBoolean() ?? true);
         }
         catch (Exception wrong) when (wrong is JsonException or InvalidOperationException)
         {

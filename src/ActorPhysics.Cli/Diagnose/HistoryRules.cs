@@ -2,7 +2,7 @@ using ActorPhysics.Checking;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Models;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Nodes.Diagnostics;
 
 namespace ActorPhysics.Cli.Diagnose;
 
@@ -10,7 +10,7 @@ namespace ActorPhysics.Cli.Diagnose;
 /// <param name="Line">Its place in the receiver's history, from 1.</param>
 /// <param name="Body">The payload or a hash of it; null if it was not recorded.</param>
 /// <param name="WasExecuted">False for a duplicate or a refusal.</param>
-internal sealed record Receipt(int Line, string Key, FencingToken? Token, string? Body, bool WasExecuted);
+internal sealed record SeenReceipt(int Line, string Key, FencingToken? Token, string? Body, bool WasExecuted);
 
 /// <summary>Names the failure classes that only a client or a receiver can see.</summary>
 internal static class HistoryRules
@@ -19,14 +19,14 @@ internal static class HistoryRules
         report.Verdict == Verdict.Violated && Diagnosis.Of([.. report.Anomalies.Select(EvidenceOf)]) is { Root: var root } ? Finding.Of(root.Symptom, default, root.Detail) : null;
 
     /// <summary>The first fault of each group. A repeated or late delivery is no fault unless it was executed.</summary>
-    public static IEnumerable<Finding> OfReceiver(IEnumerable<Receipt> receipts)
+    public static IEnumerable<Finding> OfReceiver(IEnumerable<SeenReceipt> receipts)
     {
-        var executed = new Dictionary<string, Receipt>(StringComparer.Ordinal);
+        var executed = new Dictionary<string, SeenReceipt>(StringComparer.Ordinal);
         var newest = new Dictionary<GroupId, FencingToken>();
         var reported = new HashSet<GroupId>();
-        foreach (Receipt receipt in receipts)
+        foreach (SeenReceipt receipt in receipts)
         {
-            string? fault = !executed.TryGetValue(receipt.Key, out Receipt? first) ? null
+            string? fault = !executed.TryGetValue(receipt.Key, out SeenReceipt? first) ? null
                 : receipt.WasExecuted ? $"was executed twice, in lines {first.Line} and {receipt.Line}"
                 : first.Body is not null && receipt.Body is not null && first.Body != receipt.Body ? $"came with different bodies in lines {first.Line} and {receipt.Line}"
                 : null;

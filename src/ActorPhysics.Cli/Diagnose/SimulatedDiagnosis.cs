@@ -1,7 +1,7 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Models;
 using ActorPhysics.Cli.Mutants;
-using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Nodes.Diagnostics;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Workloads;
@@ -43,7 +43,9 @@ internal static class SimulatedDiagnosis
         CheckModel model = CheckModels.Find(AppendWorkload.Instance.Name)!;
         CheckReport report = model.Check(AppendWorkload.HistoryOf(run.History), new CheckOptions { Level = model.Levels[0] });
         found ??= HistoryRules.OfClient(report)
-            ?? HistoryRules.OfReceiver(view.Receipts.Select((each, index) => new Receipt(index + 1, each.Key, each.Token, each.Body, each.WasExecuted))).FirstOrDefault();
+            ?? HistoryRules.OfReceiver(
+                view.Receipts.Select((each, index) =>
+                    new SeenReceipt(index + 1, each.Key, each.Token, each.Body, each.WasExecuted))).FirstOrDefault();
         return new SimulationResult
         {
             Plan = plan,

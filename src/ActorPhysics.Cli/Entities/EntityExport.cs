@@ -1,8 +1,9 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Migration;
-using ActorPhysics.Wire.Backup;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Backups;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -39,7 +40,7 @@ internal sealed class EntityExport(ByteString prefix)
         var repeating = new RepeatingLines();
         foreach (ByteString key in BackupStates.Read(backup, prefix, PrintWhole))
         {
-            PastStates.WarnOfUnsettled(key);
+            BackupStateText.WarnOfUnsettled(key);
         }
 
         repeating.AdviseOneImport(Console.Error);
@@ -53,9 +54,9 @@ internal sealed class EntityExport(ByteString prefix)
             repeating.Count(entity.Contents);
             if (entity is { Row.Version: 0, Contents: { Sent.Count: 0, Awaited.Count: 0 } })
             {
-                PastStates.WarnOfWhatIsLacking(entity);
+                BackupStateText.WarnOfWhatIsLacking(entity);
             }
-            else if (PastStates.LineOf(entity, backup) is { } line)
+            else if (BackupStateText.LineOf(entity, backup) is { } line)
             {
                 Print(line);
             }

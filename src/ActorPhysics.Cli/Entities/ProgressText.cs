@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Wire.Backup;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Entities.Upgrade;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Backup;

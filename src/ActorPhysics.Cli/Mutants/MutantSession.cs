@@ -1,5 +1,5 @@
 using System.Globalization;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 
 namespace ActorPhysics.Cli.Mutants;
 

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Cli.Commands;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 
 namespace ActorPhysics.Cli.Mutants;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using ActorPhysics.Client.Connections;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
@@ -36,7 +36,7 @@ internal sealed class ByzantineExport(ActorPhysicsClient client, GroupKeys keys,
     }
 
     /// <summary>What enough different members have signed for this cut; null if nothing.</summary>
-    internal static Statement? AgreedBy(BftGroup group, ulong cut, IEnumerable<Vote> votes) => votes
+    internal static Statement? AgreedBy(BftGroup group, ulong cut, IEnumerable<BftVote> votes) => votes
         .Where(vote => vote.Statement.Kind == StatementKind.Backup && vote.Statement.View == cut && group.IsValid(vote))
         .GroupBy(vote => vote.Statement, vote => vote.Author).FirstOrDefault(authors => authors.Distinct().Count() >= group.WeakQuorumSize)?.Key;
 
@@ -54,7 +54,7 @@ internal sealed class ByzantineExport(ActorPhysicsClient client, GroupKeys keys,
 
     private async Task<ReadOnlyMemory<byte>?> FetchAgreedAsync()
     {
-        Dictionary<NodeAddress, Vote> votes = [];
+        Dictionary<NodeAddress, BftVote> votes = [];
         var limit = new TimeLimit(client.Options.Clock, CaptureTimeout);
         while (!limit.IsPast && nodes.Any(node => !votes.ContainsKey(node) && !_failures.ContainsKey(node)))
         {
@@ -68,7 +68,7 @@ internal sealed class ByzantineExport(ActorPhysicsClient client, GroupKeys keys,
             }
 
             Statement? agreed = AgreedBy(keys.Rules, _cut, votes.Values);
-            foreach ((NodeAddress node, Vote vote) in votes.Where(each => each.Value.Statement == agreed))
+            foreach ((NodeAddress node, BftVote vote) in votes.Where(each => each.Value.Statement == agreed))
             {
                 ReadOnlyMemory<byte> state = await DownloadAsync(node, vote.Statement.Index).ConfigureAwait(false);
                 if (BackupAttestation.StatementOf(_cut, state.Span) == agreed)

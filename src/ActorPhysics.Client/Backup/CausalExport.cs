@@ -1,9 +1,9 @@
 using System.Buffers;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Connections;
+using ActorPhysics.Core.Causal;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Causal;
-using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Causal;
 using ActorPhysics.Wire.Protos.Causal;

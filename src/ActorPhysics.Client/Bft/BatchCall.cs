@@ -1,8 +1,8 @@
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
 

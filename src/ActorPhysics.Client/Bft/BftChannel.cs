@@ -1,7 +1,7 @@
 using System.Text;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protobuf;
@@ -109,7 +109,12 @@ internal sealed class BftChannel(ClientCore core, GroupCredentials credentials)
 
     private void Deliver(List<Operation> batch, SignedReply reply)
     {
-        byte[] proof = BftCodec.Encode(new CommitProof(reply.Commit, [.. credentials.PublicKeys.Rules.Changes.Where(change => change.Block.Index < reply.Commit.Statement.Index)]));
+        byte[] proof =
+            BftCodec.Encode(
+                new ByzantineProof(
+                    reply.Commit,
+                    [.. credentials.PublicKeys.Rules.Changes.Where(
+                        change => change.Block.Index < reply.Commit.Statement.Index)]));
         List<PendingRequest> completed = [];
         lock (Core.Gate)
         {

@@ -1,6 +1,6 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
 
@@ -39,7 +39,9 @@ internal sealed class KeyReplacement(ActorPhysicsClient client, GroupCredentials
         BftGroup group = Keys.Rules;
         Statement approval = Keys.ApprovalOf(member, publicKey);
         var change = new KeyChange((ulong)group.ChangeCount + 1, member, publicKey, [.. approvals().DistinctBy(each => each.Author)]);
-        NodeId[] invalid = [.. change.Approvals.Where(each => !group.IsValid(new Vote(approval, each.Author, each.Signature))).Select(each => each.Author)];
+        NodeId[] invalid =
+            [.. change.Approvals.Where(each => !group.IsValid(new BftVote(approval, each.Author, each.Signature)))
+                .Select(each => each.Author)];
         if (invalid.Length > 0 || change.Approvals.Length < group.QuorumSize)
         {
             throw new ArgumentException(invalid.Length == 0 ? $"a key change needs the approvals of {group.QuorumSize} members, and has {change.Approvals.Length}"

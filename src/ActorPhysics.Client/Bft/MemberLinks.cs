@@ -1,7 +1,7 @@
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Bft;

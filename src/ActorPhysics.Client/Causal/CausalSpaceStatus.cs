@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protos.Causal;
 
@@ -26,10 +27,12 @@ public sealed record CausalReplicaStatus(NodeId Node, string Problem)
     public long SentBytes { get; init; }
 
     /// <summary>The members that hold its stability back.</summary>
+    [Experimental("APINTERNAL")]
     public ImmutableArray<CausalLag> WaitsFor { get; init; } = [];
 }
 
 /// <summary>A member that is unreachable, or has not confirmed some events.</summary>
+[Experimental("APINTERNAL")]
 public sealed record CausalLag(NodeId Node, long Events, bool IsReachable);
 
 /// <summary>A causal space as its reachable members see it.</summary>

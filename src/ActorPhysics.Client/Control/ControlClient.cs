@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Client.Causal;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
@@ -254,7 +255,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
         new NodeRemoval(client, node, force, Run(progress, timeout, cancellation)).RunAsync();
 
     /// <summary>All nodes as the config group knows them, except the removed ones.</summary>
-    public async Task<ImmutableArray<NodeAnswer>> NodesAsync(CancellationToken cancellation = default) =>
+    internal async Task<ImmutableArray<NodeAnswer>> NodesAsync(CancellationToken cancellation = default) =>
         (await NodesWithRemovedAsync(cancellation).ConfigureAwait(false)).RemoveAll(answer => answer.Node.IsRemoved);
 
     /// <summary>All spaces.</summary>

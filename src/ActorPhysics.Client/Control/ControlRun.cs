@@ -1,3 +1,4 @@
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;

@@ -1,4 +1,5 @@
 using ActorPhysics.Client.Membership;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;

@@ -1,5 +1,6 @@
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Escrow;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
 using ActorPhysics.Wire.Requests;

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Outbox;

@@ -18,7 +18,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private static readonly TimeSpan LongestProbe = TimeSpan.FromSeconds(1);
 
     /// <summary>Rounds do not wait for a suspect node. It may only be busy, so it gets one probe at a time.</summary>
-    private Dictionary<NodeLink, Task<Probe>> _lastProbes = [];
+    private Dictionary<NodeLink, Task<LeaderProbe>> _lastProbes = [];
 
     /// <summary>There is a target that may lead still. Once it is lost, whoever leads is welcome, be it the same again.</summary>
     private bool _isDoubt = isDoubt;
@@ -197,7 +197,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         var asked = new HashSet<NodeLink>();
         if (Hinted() is { } hinted && !hinted.IsSuspect && asked.Add(hinted))
         {
-            Probe probe = await AskAsync(hinted).ConfigureAwait(false);
+            LeaderProbe probe = await AskAsync(hinted).ConfigureAwait(false);
             if ((probe.Leads || probe.MayLead) && !_isDoubt)
             {
                 return new Finding(hinted, probe.Epoch, string.Empty, NobodyHosts: false);
@@ -209,8 +209,8 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
 
     private async Task<Finding> AskAllAsync(HashSet<NodeLink> asked)
     {
-        var open = new List<Task<Probe>>();
-        var heard = new List<Probe>();
+        var open = new List<Task<LeaderProbe>>();
+        var heard = new List<LeaderProbe>();
         LeaderEpoch doubted;
         NodeLink? silent;
         lock (core.Gate)
@@ -220,11 +220,11 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         }
 
         _lastProbes = _lastProbes.Where(last => !last.Value.IsCompleted).ToDictionary();
-        var unlikely = new List<Task<Probe>>();
+        var unlikely = new List<Task<LeaderProbe>>();
         foreach (NodeLink link in KnownLinks())
         {
             asked.Add(link);
-            Task<Probe> probe = link.IsSuspect && _lastProbes.TryGetValue(link, out Task<Probe>? earlier) ? earlier : AskAsync(link);
+            Task<LeaderProbe> probe = link.IsSuspect && _lastProbes.TryGetValue(link, out Task<LeaderProbe>? earlier) ? earlier : AskAsync(link);
             open.Add(_lastProbes[link] = probe);
             if (link == silent || link.IsSuspect)
             {
@@ -232,8 +232,8 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             }
         }
 
-        Probe? best = null;
-        var repeated = new List<Task<Probe>>();
+        LeaderProbe? best = null;
+        var repeated = new List<Task<LeaderProbe>>();
         while (open.Count > 0)
         {
             if (open.TrueForAll(unlikely.Contains))
@@ -243,20 +243,20 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             }
 
             // Dialling a silent leader takes the whole connect timeout. Meanwhile its followers are woken, and asked again.
-            Task<Task<Probe>> next = Task.WhenAny(open);
+            Task<Task<LeaderProbe>> next = Task.WhenAny(open);
             if (best is null && heard.Exists(IsWorthRepeating) && !open.TrueForAll(repeated.Contains) && await IsLateAsync(next).ConfigureAwait(false))
             {
                 WakeFollowers(heard);
-                Task<Probe>[] again = [.. heard.Where(IsWorthRepeating).Select(probe => AskAsync(probe.Link))];
+                Task<LeaderProbe>[] again = [.. heard.Where(IsWorthRepeating).Select(probe => AskAsync(probe.Link))];
                 heard.RemoveAll(IsWorthRepeating);
                 repeated.AddRange(again);
                 open.AddRange(again);
                 continue;
             }
 
-            Task<Probe> first = await next.ConfigureAwait(false);
+            Task<LeaderProbe> first = await next.ConfigureAwait(false);
             open.Remove(first);
-            Probe probe = await first.ConfigureAwait(false);
+            LeaderProbe probe = await first.ConfigureAwait(false);
             heard.Add(probe);
             if (probe.Leads && (best is null || probe.Epoch > best.Value.Epoch))
             {
@@ -279,7 +279,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     }
 
     /// <summary>Over a lossy transport no round waits for a silent node twice, and probes are costly.</summary>
-    private static bool IsWorthRepeating(Probe probe) => probe is { Hosts: true, MayLead: false, IsLossy: false };
+    private static bool IsWorthRepeating(LeaderProbe probe) => probe is { Hosts: true, MayLead: false, IsLossy: false };
 
     private async Task<bool> IsLateAsync(Task answer)
     {
@@ -293,9 +293,9 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     /// Followers of a quiescent group notice a silent leader only when its connection times out, and a status request does not wake them. A command does.
     /// It goes to each of them, since a learner or a witness would start no election.
     /// </summary>
-    private void WakeFollowers(List<Probe> heard)
+    private void WakeFollowers(List<LeaderProbe> heard)
     {
-        foreach (Probe probe in heard)
+        foreach (LeaderProbe probe in heard)
         {
             if (probe is { Follows: true, Link.Connection: { } follower })
             {
@@ -311,9 +311,9 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             : null;
 
     /// <summary>Picks one of the nodes that give no status, keeping the current target. If it does not lead, its refusal names the leader.</summary>
-    private Probe? Guess(List<Probe> heard)
+    private LeaderProbe? Guess(List<LeaderProbe> heard)
     {
-        List<Probe> candidates = heard.FindAll(probe => probe.MayLead);
+        List<LeaderProbe> candidates = heard.FindAll(probe => probe.MayLead);
         lock (core.Gate)
         {
             int current = candidates.FindIndex(probe => probe.Link == route.Target);
@@ -321,7 +321,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         }
     }
 
-    private Finding Judge(List<Probe> heard, Probe? best)
+    private Finding Judge(List<LeaderProbe> heard, LeaderProbe? best)
     {
         best ??= Guess(heard);
         if (best is null)
@@ -344,7 +344,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private async Task<Finding> FindAnyAsync()
     {
         var asked = new HashSet<NodeLink>();
-        var heard = new List<Probe>();
+        var heard = new List<LeaderProbe>();
         var next = new Queue<NodeLink>(ShuffledLinks());
         while (next.TryDequeue(out NodeLink? link))
         {
@@ -354,8 +354,9 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             }
 
             // A fallback may not be reachable from here. If it connects, the next round finds it.
-            Task<Probe> answer = AskAsync(link);
-            Probe probe = link is { IsSuspect: true, Connection: null } && !answer.IsCompleted ? new Probe(link) : await answer.ConfigureAwait(false);
+            Task<LeaderProbe> answer = AskAsync(link);
+            LeaderProbe probe = link is { IsSuspect: true, Connection: null } && !answer.IsCompleted
+                ? new LeaderProbe(link) : await answer.ConfigureAwait(false);
             if (probe.Hosts)
             {
                 return new Finding(link, default, string.Empty, NobodyHosts: false);
@@ -372,7 +373,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     }
 
     /// <summary>Asks a node who leads. Never throws: trouble is an answer too.</summary>
-    private async Task<Probe> AskAsync(NodeLink link)
+    private async Task<LeaderProbe> AskAsync(NodeLink link)
     {
         NodeConnection? connection = null;
         MonotonicTime began = core.Now;
@@ -387,17 +388,17 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             Reply<ReadOnlyMemory<byte>> reply = await core.SubmitTo(connection, request).ConfigureAwait(false);
             return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status)
                 ? new ProbeReader(core, route).Read(connection, status)
-                : new Probe(link) { Trouble = $"{link.Address}: sent no status." };
+                : new LeaderProbe(link) { Trouble = $"{link.Address}: sent no status." };
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.ResultTooLarge)
         {
             // A status may be too large for Akka's frame.
-            return new Probe(link) { Answered = true, Hosts = true, MayLead = true, Epoch = route.NewestEpoch };
+            return new LeaderProbe(link) { Answered = true, Hosts = true, MayLead = true, Epoch = route.NewestEpoch };
         }
         catch (Exception trouble) when (trouble is DialException or RequestException or ObjectDisposedException)
         {
             GiveUpOn(link, connection, began, trouble);
-            return new Probe(link) { Trouble = trouble.Message };
+            return new LeaderProbe(link) { Trouble = trouble.Message };
         }
     }
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Sessions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;

@@ -1,5 +1,6 @@
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;

@@ -92,7 +92,7 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     /// <param name="limit">At most so many events; 0 for <see cref="StreamLimits.MaxPageEvents"/>.</param>
     /// <param name="skipDeleted">Passes over events that were deleted on request. What retention took is still a cliff.</param>
     /// <exception cref="StreamCliffException">Events of the range are gone.</exception>
-    public async Task<StreamPage> ReadPageAsync(
+    internal async Task<StreamPage> ReadPageAsync(
         string stream, long? from = null, long to = long.MaxValue, int limit = 0, bool skipDeleted = false, CancellationToken cancellation = default)
     {
         StreamReply reply = await QueryAsync(new() { Stream = Utf8(stream), Read = ToRead(from, to, limit, skipDeleted) }, cancellation).ConfigureAwait(false);

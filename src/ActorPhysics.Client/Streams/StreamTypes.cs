@@ -33,7 +33,7 @@ public sealed record FeedEvent(StreamEvent Event, FeedOffset Offset);
 
 /// <summary>Events in order, and the stream's state at the same moment.</summary>
 /// <param name="HasMore">The range has events after these.</param>
-public sealed record StreamPage(IReadOnlyList<StreamEvent> Events, StreamInfo Info, bool HasMore);
+internal sealed record StreamPage(IReadOnlyList<StreamEvent> Events, StreamInfo Info, bool HasMore);
 
 /// <summary>How much of a stream is kept. The oldest events go once any limit is passed. <c>default</c> keeps everything.</summary>
 public readonly record struct StreamRetention

@@ -1,7 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
-using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Transactions;

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 
 namespace ActorPhysics.Client.Transactions;

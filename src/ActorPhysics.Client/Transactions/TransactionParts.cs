@@ -4,7 +4,6 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
-using ActorPhysics.Protocol.Transactions;
 
 namespace ActorPhysics.Client.Transactions;
 

@@ -1,6 +1,6 @@
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Transactions;
 

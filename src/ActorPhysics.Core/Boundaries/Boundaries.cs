@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
@@ -14,7 +13,6 @@ namespace ActorPhysics.Core.Boundaries;
 /// within a run, except that pruning lowers <see cref="Appended"/> and <see cref="Durable"/>, never below <see cref="Committed"/>, and
 /// that an installed snapshot replaces a log that conflicts with it.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Boundaries
 {
     private BoundariesView _at;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Core.Boundaries;
@@ -14,7 +13,6 @@ namespace ActorPhysics.Core.Boundaries;
 /// <param name="TrimmedThrough">T: the last entry that is gone from the log.</param>
 /// <param name="StableRead">S: the last index through which bounded-staleness reads may be answered.</param>
 /// <param name="SnapshotThrough">The last index that the newest durable snapshot contains.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct BoundariesView(
     LogIndex Appended,
     LogIndex Durable,

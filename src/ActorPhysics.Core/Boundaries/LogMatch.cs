@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
@@ -8,7 +7,6 @@ namespace ActorPhysics.Core.Boundaries;
 /// Proves that this replica's log agrees with that of the leader of an epoch through an index (Raft, section 5.3, Log Matching).
 /// A commit moves a replica's frontier only as far as such a match: what is committed elsewhere may be missing or different here.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogMatch
 {
     private LogMatch(LeaderEpoch leaderEpoch, LogIndex through)

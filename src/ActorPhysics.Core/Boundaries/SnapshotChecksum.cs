@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Globalization;
 
 namespace ActorPhysics.Core.Boundaries;
@@ -8,7 +7,6 @@ namespace ActorPhysics.Core.Boundaries;
 /// The SHA-256 (FIPS 180-4) of a state snapshot's header and content, as two big-endian halves: equal on every node that holds the same
 /// snapshot. <c>default</c> is the checksum of nothing that exists.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotChecksum(UInt128 High, UInt128 Low)
 {
     /// <summary>The length of a checksum's bytes.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Core.Boundaries;
@@ -7,7 +6,6 @@ namespace ActorPhysics.Core.Boundaries;
 /// <param name="ConfigEpoch">The configuration in force at <paramref name="Position"/>, which the snapshot contains.</param>
 /// <param name="Position">The last entry whose effects the state contains.</param>
 /// <param name="LengthBytes">The length of the body.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StateSnapshotHeader(
     GroupId Group,
     GroupIncarnation Incarnation,
@@ -20,7 +18,6 @@ public sealed record StateSnapshotHeader(
 /// A materialized prefix of the trunk whose body was read in full and is what its header says. Only such a snapshot can move
 /// boundaries. (A state snapshot is not "snapshot isolation", which is a consistency level.)
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VerifiedStateSnapshot
 {
     private VerifiedStateSnapshot(StateSnapshotHeader header)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace ActorPhysics.Core.Causality;
 
@@ -7,7 +6,6 @@ namespace ActorPhysics.Core.Causality;
 /// What happened at some processes, in causal order: an event precedes another if it came earlier at the same process, or sent what the
 /// other received, or through a chain of these (Lamport 1978). Asked for two events, the order is read off their vector clocks.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CausalTrace
 {
     private readonly SortedDictionary<ProcessName, ImmutableArray<TraceEvent>> _byProcess;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core.Causality;
 
 /// <summary>
@@ -7,7 +5,6 @@ namespace ActorPhysics.Core.Causality;
 /// can have been in; a <em>consistent</em> cut contains with each event its causes (Chandy and Lamport, "Distributed Snapshots", 1985).
 /// </summary>
 /// <param name="Frontier">The last event of each process that is before the cut.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Cut(VectorClock Frontier)
 {
     public bool Contains(TraceEvent happening)
@@ -28,7 +25,6 @@ public sealed record Cut(VectorClock Frontier)
 
 /// <summary>Why a cut is not consistent: an effect is before it and its cause is not.</summary>
 /// <param name="Message">Received before the cut and sent after it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CutViolation(MessageId Message, TraceEvent Sent, TraceEvent Received)
 {
     public override string ToString() => $"{Received} is before the cut and received {Message}, which {Sent} sent after it";

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core.Causality;
 
 /// <summary>Names a process of a trace. <c>default</c> names none.</summary>
 /// <remarks>Order is ordinal, so that clocks print alike on every machine.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProcessName(string Value) : IComparable<ProcessName>
 {
     public int CompareTo(ProcessName other) => string.CompareOrdinal(Value, other.Value);
@@ -13,7 +10,6 @@ public readonly record struct ProcessName(string Value) : IComparable<ProcessNam
 }
 
 /// <summary>An event's place among the events of its process, from 1 without gaps. <c>default</c> precedes the first.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct EventNumber(ulong Value) : IComparable<EventNumber>
 {
     public EventNumber Next => new(checked(Value + 1));
@@ -26,7 +22,6 @@ public readonly record struct EventNumber(ulong Value) : IComparable<EventNumber
 }
 
 /// <summary>Ties the receipts of a message to its sending. It is sent once and may be received any number of times.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MessageId(ulong Value)
 {
     public override string ToString() => $"message {Value}";

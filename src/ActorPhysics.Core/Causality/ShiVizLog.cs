@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
@@ -9,7 +8,6 @@ namespace ActorPhysics.Core.Causality;
 /// Traces as text that ShiViz draws (Beschastnikh, Wang, Brun, Ernst, 2016). A file begins with the expression that parses it and with a line
 /// for a delimiter of executions, which is empty; each event then takes two lines, its process with its clock, and its text.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ShiVizLog
 {
     /// <summary>What the drawing tool is told about the two lines of an event.</summary>

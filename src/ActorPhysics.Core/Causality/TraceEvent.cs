@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace ActorPhysics.Core.Causality;
 
 /// <summary>Something that happened at a process, as it was recorded. What it receives came to it before what it sends left.</summary>
 /// <param name="Receives">A message whose sending is nowhere in the trace came from outside and orders nothing.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TraceEntry(ProcessName Process, string Text, ImmutableArray<MessageId> Receives, ImmutableArray<MessageId> Sends)
 {
     /// <summary>An event that neither sends nor receives.</summary>
@@ -18,7 +16,6 @@ public sealed record TraceEntry(ProcessName Process, string Text, ImmutableArray
 
 /// <summary>An event in its place in the causal order.</summary>
 /// <remarks>Identity is by reference: an event belongs to one trace.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TraceEvent
 {
     internal TraceEvent(TraceEntry entry, VectorClock clock) => (Entry, Clock) = (entry, clock);
@@ -36,5 +33,4 @@ public sealed class TraceEvent
 
 /// <summary>Why recorded entries are no trace: no causal order explains them.</summary>
 /// <param name="Message">The message that contradicts.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TraceContradiction(MessageId Message, string Explanation);

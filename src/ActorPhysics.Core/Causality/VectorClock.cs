@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Text;
 
 namespace ActorPhysics.Core.Causality;
 
 /// <summary>How two events, or the clocks that stamp them, lie to one another.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CausalOrder
 {
     /// <summary>The same.</summary>
@@ -25,7 +23,6 @@ public enum CausalOrder
 /// How many events of each process are known: an event's clock counts its causal past, itself included (Fidge 1988; Mattern, "Virtual
 /// Time and Global States of Distributed Systems", 1989). A process of which nothing is known counts as zero and is not stored.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VectorClock : IEquatable<VectorClock>
 {
     private readonly ImmutableSortedDictionary<ProcessName, EventNumber> _known;

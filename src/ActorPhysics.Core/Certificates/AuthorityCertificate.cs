@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
@@ -7,11 +6,9 @@ using ActorPhysics.Core.Quorums;
 namespace ActorPhysics.Core.Certificates;
 
 /// <summary>One durable vote: the voter promised this epoch to this candidate and to nobody else.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Vote(ReplicaId Voter, LeaderEpoch Epoch, ReplicaId Candidate);
 
 /// <summary>The votes of one election.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AuthorityEvidence(
     GroupId Group,
     GroupIncarnation Incarnation,
@@ -34,7 +31,6 @@ public sealed record AuthorityEvidence(
 /// Proves that a replica is the only one with authority for (group, ConfigEpoch, LeaderEpoch): an election quorum gave it this
 /// epoch, every two election quorums share a voter, and a voter gives an epoch once (seed §3.2, §4.2; Raft, section 5.2).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AuthorityCertificate : Certificate
 {
     private AuthorityCertificate(AuthorityEvidence evidence)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
@@ -48,7 +47,6 @@ public abstract record ReadEvidence(
 /// <summary>
 /// A round of confirmations that began after the read was asked for. Round 0 stands for a follower's question and the leader's answer to it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadIndexEvidence(
     GroupId Group,
     GroupIncarnation Incarnation,
@@ -68,7 +66,6 @@ public sealed record ReadIndexEvidence(
 /// <param name="Promise">How long, on its own clock, each voter keeps its promise.</param>
 /// <param name="DriftBound">How wrong any clock's rate may be.</param>
 /// <param name="ServedAt">When the leader answered the read, read from the clock after the state was.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseEvidence(
     GroupId Group,
     GroupIncarnation Incarnation,

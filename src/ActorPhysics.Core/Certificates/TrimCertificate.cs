@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -7,7 +6,6 @@ using ActorPhysics.Core.Membership;
 namespace ActorPhysics.Core.Certificates;
 
 /// <summary>How a member would reach the trim point.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CatchUpRoute
 {
     /// <summary>From the log: it already holds everything through its index.</summary>
@@ -21,14 +19,12 @@ public enum CatchUpRoute
 }
 
 /// <summary>Where a member stands and which way it takes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MemberReach(ReplicaId Replica, LogIndex At, CatchUpRoute Route);
 
 /// <summary>What makes history dispensable.</summary>
 /// <param name="TrimThrough">The last entry that may leave the log.</param>
 /// <param name="Snapshot">A durable, verified snapshot at or past it.</param>
 /// <param name="Members">Every member of the configuration.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrimEvidence(
     GroupId Group,
     GroupIncarnation Incarnation,
@@ -49,7 +45,6 @@ public sealed record TrimEvidence(
 /// and every member is at or past it or can be brought there. A member that is being reseeded from an older snapshot holds it back,
 /// or else it would be over the cliff again when it is done.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TrimCertificate : Certificate
 {
     private TrimCertificate(TrimEvidence evidence)

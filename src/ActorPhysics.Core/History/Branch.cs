@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
@@ -13,7 +12,6 @@ namespace ActorPhysics.Core.History;
 /// <param name="Fate">What became of its first entry.</param>
 /// <param name="HeldThrough">The last index of it that some replica still holds; 0 when nobody holds any of it.</param>
 /// <param name="Holders">Who holds its first entry, by ascending id.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Branch(
     LogPosition? Fork,
     LogPosition First,
@@ -33,7 +31,6 @@ public sealed record Branch(
 /// <summary>
 /// The part of the history tree that is appended somewhere, not proven to be on the trunk, and may yet go either way (seed §2.3).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WetCement
 {
     internal WetCement(ImmutableArray<Branch> branches)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Core.History;
@@ -9,5 +8,4 @@ namespace ActorPhysics.Core.History;
 /// </summary>
 /// <param name="Invariant">The broken one, from <see cref="InvariantNames"/>.</param>
 /// <param name="Replica">Whose sighting brought it to light.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HistoryContradiction(string Invariant, ReplicaId Replica, string Detail);

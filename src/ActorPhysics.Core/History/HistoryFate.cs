@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core.History;
 
 /// <summary>What became of a history entry, as far as the given histories tell (seed §2.3).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum HistoryFate
 {
     /// <summary>They do not say: nobody was seen to append it, or what would decide it was trimmed.</summary>

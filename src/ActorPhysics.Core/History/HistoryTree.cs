@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
@@ -14,7 +13,6 @@ namespace ActorPhysics.Core.History;
 /// Entries of one epoch are one unbroken piece, so the tree costs memory per epoch, not per entry. Histories that cannot all be true
 /// yield <see cref="Contradictions"/>, each of which names the broken invariant.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryTree
 {
     private readonly EpochGraph _graph;

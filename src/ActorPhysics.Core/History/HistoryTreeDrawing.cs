@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Core.Coordinates;
@@ -10,7 +9,6 @@ namespace ActorPhysics.Core.History;
 /// Draws a history tree as text, as the seed does in §2.3: the trunk from left to right with a brace beneath it, pruned branches above,
 /// wet cement below. Entries are named by index; where several epochs have an entry at one index, letters follow in order of epoch.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HistoryTreeDrawing
 {
     /// <summary>Draws the tree, lines separated by '\n', without trailing blanks.</summary>

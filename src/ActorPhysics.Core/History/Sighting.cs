@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
@@ -8,7 +7,6 @@ namespace ActorPhysics.Core.History;
 /// One thing that a replica's history, live or in its journal, was seen to say about its log. Closed: the types below. A replica's
 /// sightings must be in the order in which they happened there; those of different replicas may be interleaved at will.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record Sighting
 {
     private protected Sighting(ReplicaId replica)
@@ -58,38 +56,29 @@ public abstract record Sighting
 }
 
 /// <summary>The log begins with this entry, as far as anybody looked: what it follows was trimmed before.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogBeginningSeen(ReplicaId By, LogPosition First) : Sighting(By);
 
 /// <summary>The log grew by the entries after <paramref name="Parent"/> up to <paramref name="Last"/>, all of the last one's epoch.</summary>
 /// <param name="Parent">The log's end before; the empty log's tail when there was none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record EntriesSeen(ReplicaId By, LogPosition Parent, LogPosition Last) : Sighting(By);
 
 /// <summary>The log was cut back to end at an index.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PruningSeen(ReplicaId By, LogIndex NewEnd) : Sighting(By);
 
 /// <summary>The log once held the entries after <paramref name="Parent"/> up to <paramref name="Last"/>, all of one epoch, and cut them off. It may come in any order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PrunedEntriesSeen(ReplicaId By, LogPosition Parent, LogPosition Last) : Sighting(By);
 
 /// <summary>The log no longer holds anything up to a position, which therefore is on the trunk.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrimSeen(ReplicaId By, LogPosition Through) : Sighting(By);
 
 /// <summary>The state was replaced by a snapshot; the log goes on after it if it held its last entry, and is empty otherwise.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record InstalledSnapshotSeen(ReplicaId By, LogPosition Position) : Sighting(By);
 
 /// <summary>An entry is known to be on the trunk, for instance because a snapshot of the state contains it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrunkSeen(ReplicaId By, LogPosition Position) : Sighting(By);
 
 /// <summary>The replica's own log is known to be trunk through an index.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OwnTrunkSeen(ReplicaId By, LogIndex Through) : Sighting(By);
 
 /// <summary>The replica holds the proof of a commit.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommitSeen(ReplicaId By, CommitCertificate Certificate) : Sighting(By);

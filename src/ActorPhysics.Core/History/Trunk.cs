@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Core.History;
 
 /// <summary>The committed trunk: the prefix that every valid future must preserve (seed §2.3), as far as it is known to reach.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Trunk
 {
     internal Trunk(LogPosition frontier, EpochRuns runs, CommitCertificate? proof)

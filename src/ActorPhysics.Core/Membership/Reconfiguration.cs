@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
-using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 
@@ -11,7 +9,6 @@ namespace ActorPhysics.Core.Membership;
 /// log and raises ConfigEpoch by one: <c>Settled → Learning → Joint → Settled</c>. What concerns learners alone is one step, and what needs
 /// nobody new is two. Any leader can take the next step, because the target is part of the configuration.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Reconfiguration
 {
     /// <summary>
@@ -30,8 +27,7 @@ public static class Reconfiguration
     /// The first step of giving a lost member's node, role and weight to a new replica, or null when that cannot begin. Until the change ends
     /// the configuration lists both on that node, although only the new one runs. Swapping the two takes the change back.
     /// </summary>
-    [Experimental("APINTERNAL")]
-    public static GroupConfiguration? TryReplaceInPlace(GroupConfiguration current, ReplicaId lost, ReplicaId replacement)
+    internal static GroupConfiguration? TryReplaceInPlace(GroupConfiguration current, ReplicaId lost, ReplicaId replacement)
     {
         MembershipTarget end = current.Target ?? new MembershipTarget(current.Members, current.Quorums.Rule);
         if (end.Find(lost) is not { } member || end.Find(replacement) is not null)

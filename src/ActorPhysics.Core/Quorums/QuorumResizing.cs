@@ -1,11 +1,9 @@
-using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Core.Quorums;
 
 /// <summary>Quorum rules with other voters. Where sizes or domains would have to be chosen anew, nothing is guessed.</summary>
-[Experimental("APINTERNAL")]
-public static class QuorumResizing
+internal static class QuorumResizing
 {
     public static int MajorityOf(int count) => count / 2 + 1;
 

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core.Quorums;
 
 /// <summary>A valid quorum rule in the terms that an operator asks about.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class QuorumSummary
 {
     /// <summary>How many voters may fail, whichever they are, while the rest can elect and commit.</summary>

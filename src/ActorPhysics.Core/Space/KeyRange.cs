@@ -1,5 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace ActorPhysics.Core.Space;
 
 /// <summary>
@@ -99,8 +97,7 @@ public readonly record struct KeyRange
     public override string ToString() => $"[{(From is { } from ? from : "first")}, {(To is { } to ? to : "end")})";
 
     /// <summary>Two neighbours as one; the caller knows that they are.</summary>
-    [Experimental("APINTERNAL")]
-    public KeyRange JoinedWith(KeyRange next) => new(From, next.To);
+    internal KeyRange JoinedWith(KeyRange next) => new(From, next.To);
 
     /// <summary>Both sides of a point within; null when the point is the range's first or outside of it.</summary>
     internal (KeyRange Left, KeyRange Right)? SplitAt(KeyPoint at) =>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core.Space;
 
 /// <summary>Where the replicas of a group keep their state. The log and the snapshots are durable either way.</summary>
@@ -15,7 +13,6 @@ public enum StateStorage
 /// A state machine with its storage, as nodes record and exchange it: <c>kv</c> or <c>kv_disk</c>. No machine has '_' in its name, so a node that knows
 /// nothing of storage keeps the text and refuses to host the group.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MachineName(string Name, StateStorage Storage)
 {
     private const string DiskSuffix = "_disk";

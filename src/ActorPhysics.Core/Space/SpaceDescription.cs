@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
@@ -8,14 +7,12 @@ using ActorPhysics.Core.Quorums;
 namespace ActorPhysics.Core.Space;
 
 /// <summary>Why there is no such space: the name of the setting as <see cref="SpaceSettings"/> spells it, and a sentence about it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SpaceRefusal(string Setting, string Reason)
 {
     public override string ToString() => $"{Setting}: {Reason}";
 }
 
 /// <summary>A member of a group and the failure domain of its node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PlacedMember(Member Member, FailureDomainId Domain);
 
 /// <summary>What an operator writes about a space. It proves nothing; a <see cref="SpaceDescription"/> is made of it, or refused.</summary>
@@ -66,7 +63,6 @@ public sealed record SpaceSettings
 /// make sense: its keyspace can be founded, and a group of its size, spread over as many failure domains as it has voters, has quorums that
 /// meet. Immutable.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SpaceDescription
 {
     /// <summary>A space is founded with at most this many shards; later splits go on to <see cref="ShardMap.MostShards"/>.</summary>

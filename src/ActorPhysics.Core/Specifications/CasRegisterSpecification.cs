@@ -46,5 +46,5 @@ public sealed class CasRegisterSpecification
     public sealed record Write(string Value) : Operation;
 
     /// <summary>Writes where the value is <paramref name="Expected"/>; null expects that nothing was written yet.</summary>
-    public sealed record CompareAndSet(string? Expected, string Value) : Operation;
+    internal sealed record CompareAndSet(string? Expected, string Value) : Operation;
 }

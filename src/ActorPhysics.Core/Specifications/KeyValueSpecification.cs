@@ -81,10 +81,10 @@ public sealed class KeyValueSpecification : Specification<KeyValueState, KeyValu
 
     public sealed record Put(string Key, string Value) : KeyOperation(Key);
 
-    public sealed record PutIfAbsent(string Key, string Value) : KeyOperation(Key);
+    internal sealed record PutIfAbsent(string Key, string Value) : KeyOperation(Key);
 
     /// <summary>Stores where the value is <paramref name="Expected"/>; null expects none.</summary>
-    public sealed record CompareAndSet(string Key, string? Expected, string Value) : KeyOperation(Key);
+    internal sealed record CompareAndSet(string Key, string? Expected, string Value) : KeyOperation(Key);
 
     public sealed record Delete(string Key) : KeyOperation(Key);
 

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Core.Time;
 
 /// <summary>
 /// The moments of log time at which many groups can be read as one: every tenth of a second. All groups keep the same ones, so they need to keep few
 /// (docs/design/snapshot-reads.md).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReadMoments
 {
     public const ulong StepMs = 100;

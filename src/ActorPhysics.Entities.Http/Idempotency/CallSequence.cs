@@ -1,6 +1,4 @@
-using ActorPhysics.Entities;
-
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>
 /// Numbers the calls of one HTTP request on one entity, or its transactions. They run one at a time, and none runs after one that did not match its

@@ -1,12 +1,12 @@
 using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
-using ActorPhysics.Entities;
+using ActorPhysics.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>Whom an idempotency key belongs to. Stored keys are made from it, so a change here lets repeats take effect twice.</summary>
 /// <param name="Text">Empty for an anonymous caller.</param>

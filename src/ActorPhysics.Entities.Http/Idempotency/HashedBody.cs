@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>
 /// Hashes a request's body while the endpoint reads it, so that nothing is buffered or read in vain.

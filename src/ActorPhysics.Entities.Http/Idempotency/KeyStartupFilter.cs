@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>
 /// Honours <c>Idempotency-Key</c> also in an application that adds none of our middleware, or adds it late.

@@ -1,14 +1,13 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text.Json;
-using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>The calls and transactions of one HTTP request that has an <c>Idempotency-Key</c>. Thread-safe.</summary>
 internal sealed class KeyedRequest(HttpContext http, RequestKey key)

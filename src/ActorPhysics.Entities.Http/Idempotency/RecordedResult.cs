@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Mvc.Abstractions;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Primitives;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>The response that a result of a minimal API or a controller writes, as data.</summary>
 internal sealed class RecordedResult(int? statusCode, Dictionary<string, string?[]> headers, byte[] body)

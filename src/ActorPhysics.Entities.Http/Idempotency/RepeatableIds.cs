@@ -1,9 +1,8 @@
-using ActorPhysics.Entities;
 using ActorPhysics.Entities.Keys;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>The ids that an HTTP request draws. Thread-safe.</summary>
 internal sealed class RepeatableIds

@@ -1,7 +1,6 @@
 using System.Runtime.ExceptionServices;
 using System.Security.Claims;
 using ActorPhysics.Client;
-using ActorPhysics.Entities;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Wire.Outbox;
 using Google.Protobuf;
@@ -9,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>Gives the calls and transactions of an HTTP request their keys from its <c>Idempotency-Key</c>.</summary>
 internal sealed class RequestScope : KeyScope

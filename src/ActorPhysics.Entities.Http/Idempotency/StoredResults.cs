@@ -2,9 +2,9 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using ActorPhysics.Entities;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
@@ -14,7 +14,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using HttpJsonOptions = Microsoft.AspNetCore.Http.Json.JsonOptions;
 
-namespace ActorPhysics.Http.Idempotency;
+namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>
 /// Stores the result of one transaction where that is no plain data, such as <c>Results.Ok(…)</c>, so that a repeat gets the same response. The

@@ -1,10 +1,9 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Entities;
 using ActorPhysics.Entities.Overload;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
-namespace ActorPhysics.Http.Overload;
+namespace ActorPhysics.Entities.Http.Overload;
 
 /// <summary>Passes each request through the gate of its route. A route has one from when it first uses the cluster.</summary>
 internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget, TimeProvider clock)

@@ -2,7 +2,7 @@ using System.Text;
 using ActorPhysics.Entities.Overload;
 using Microsoft.AspNetCore.Http;
 
-namespace ActorPhysics.Http.Overload;
+namespace ActorPhysics.Entities.Http.Overload;
 
 /// <summary>
 /// Recognizes the requests for one entity before their endpoint runs. A wrong answer only puts a request into another queue of its route.

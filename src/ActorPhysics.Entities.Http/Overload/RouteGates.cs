@@ -1,7 +1,7 @@
 using ActorPhysics.Entities.Overload;
 using Microsoft.AspNetCore.Http;
 
-namespace ActorPhysics.Http.Overload;
+namespace ActorPhysics.Entities.Http.Overload;
 
 /// <summary>The gate of a route, and those of its hot entities, whose queues must not hold up its other requests. Thread-safe.</summary>
 internal sealed class RouteGates(AdmissionGate gate, TimeProvider clock)

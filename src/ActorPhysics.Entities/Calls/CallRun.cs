@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

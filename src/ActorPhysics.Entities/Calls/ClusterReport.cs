@@ -1,9 +1,8 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Calls;

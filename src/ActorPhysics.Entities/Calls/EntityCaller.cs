@@ -8,6 +8,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;

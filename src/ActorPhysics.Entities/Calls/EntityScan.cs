@@ -2,9 +2,9 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Queries;
-using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

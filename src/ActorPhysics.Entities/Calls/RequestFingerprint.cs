@@ -3,7 +3,8 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -2,7 +2,8 @@ using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

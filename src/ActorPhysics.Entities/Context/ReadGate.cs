@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

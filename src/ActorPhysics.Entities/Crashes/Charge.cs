@@ -5,7 +5,7 @@ namespace ActorPhysics.Entities.Crashes;
 internal sealed record Charge(Work Work, Scope Scope, int Points)
 {
     /// <summary>A wider scope also holds work that has never crashed, so it takes more.</summary>
-    public bool IsProven => Points >= Evidence.Proof * Scope switch
+    public bool IsProven => Points >= CrashRecord.Proof * Scope switch
     {
         Scope.Request => 1,
         Scope.Entity => 2,

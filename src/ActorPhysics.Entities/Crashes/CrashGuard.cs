@@ -14,7 +14,7 @@ internal sealed class CrashGuard
     private const int PollMs = 10;
 
     private readonly Lock _gate = new();
-    private volatile Evidence _evidence = new(build: 0);
+    private volatile CrashRecord _evidence = new(build: 0);
     private GuardedRun? _trial;
 
     /// <summary>Raised on the thread that has changed the evidence.</summary>
@@ -22,7 +22,7 @@ internal sealed class CrashGuard
 
     public static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
-    public Evidence Evidence => _evidence;
+    public CrashRecord Evidence => _evidence;
 
     public long HeapLimitBytes { get; set; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
@@ -100,11 +100,11 @@ internal sealed class CrashGuard
         }
     }
 
-    public void SetBuild(ulong build) => Change(build, static (evidence, own) => new Evidence(own, evidence.Incidents));
+    public void SetBuild(ulong build) => Change(build, static (evidence, own) => new CrashRecord(own, evidence.Incidents));
 
     public void Learn(IEnumerable<Incident> incidents) => Change(incidents, static (evidence, more) => evidence.Merge(more, NowMs));
 
-    /// <inheritdoc cref="Evidence.Pardon"/>
+    /// <inheritdoc cref="CrashRecord.Pardon"/>
     public void Pardon(ByteString entity) => Change(entity, static (evidence, key) => evidence.Pardon(key, NowMs));
 
     public void WakeWatcher()
@@ -130,7 +130,7 @@ internal sealed class CrashGuard
         }
 
         run = null;
-        if (mayWait && AwaitsPeers && charge is { Scope: Scope.Request, Points: >= Evidence.Proof / 2 })
+        if (mayWait && AwaitsPeers && charge is { Scope: Scope.Request, Points: >= CrashRecord.Proof / 2 })
         {
             return false;
         }
@@ -144,7 +144,7 @@ internal sealed class CrashGuard
 
         // A kill must not make all entities of a type wait for each other.
         run = new GuardedRun(this, work, isTrial: false);
-        return !mayWait || charge is { Scope: Scope.Type, Points: < Evidence.Proof };
+        return !mayWait || charge is { Scope: Scope.Type, Points: < CrashRecord.Proof };
     }
 
     private async Task<GuardedRun?> WaitForTurnAsync(Work work, FlowHost flows)
@@ -160,11 +160,11 @@ internal sealed class CrashGuard
         return run;
     }
 
-    private void Change<T>(T argument, Func<Evidence, T, Evidence> change)
+    private void Change<T>(T argument, Func<CrashRecord, T, CrashRecord> change)
     {
         lock (_gate)
         {
-            Evidence next = change(_evidence, argument);
+            CrashRecord next = change(_evidence, argument);
             if (next == _evidence)
             {
                 return;

@@ -44,7 +44,7 @@ internal sealed record Incident(ulong End, ulong Build, Work Work, int Points, l
 
     public static IEnumerable<Incident> AllIn(CrashEvidence evidence) =>
         from each in evidence.Incidents
-        where each is { Kind: <= (uint)WorkKind.Migration, Points: <= Evidence.Proof, Cleared: <= (uint)Scope.Request + 1 }
+        where each is { Kind: <= (uint)WorkKind.Migration, Points: <= CrashRecord.Proof, Cleared: <= (uint)Scope.Request + 1 }
         let work = new Work((WorkKind)each.Kind, each.Entity, each.Name, (ushort)each.Content)
         select new Incident(each.End, each.Build, work, (int)each.Points, each.Time, (int)each.Cleared);
 
@@ -65,8 +65,8 @@ internal sealed record Incident(ulong End, ulong Build, Work Work, int Points, l
 
     private static int PointsOf(Sign sign) => sign switch
     {
-        Sign.Unhandled or Sign.FillsStack or Sign.FillsHeap => Evidence.Proof / 2,
-        Sign.Sudden => Evidence.Proof / 3,
+        Sign.Unhandled or Sign.FillsStack or Sign.FillsHeap => CrashRecord.Proof / 2,
+        Sign.Sudden => CrashRecord.Proof / 3,
         Sign.Lasting => 1,
         _ => 0,
     };

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Runtime;
 
 namespace ActorPhysics.Entities.Crashes;
 

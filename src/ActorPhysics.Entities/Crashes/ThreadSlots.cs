@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.Runtime;
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Runtime;
 
 namespace ActorPhysics.Entities.Crashes;
 

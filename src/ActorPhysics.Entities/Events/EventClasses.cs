@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Reflection;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Entities.Events;
 

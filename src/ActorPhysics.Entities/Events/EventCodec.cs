@@ -1,6 +1,7 @@
 using System.Reflection;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Events;

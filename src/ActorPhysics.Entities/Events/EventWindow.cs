@@ -2,7 +2,7 @@ using ActorPhysics.Client.Streams;
 
 namespace ActorPhysics.Entities.Events;
 
-/// <summary>The events after a projection's position in <see cref="CausalOrder"/>, and the cuts between them at which it can commit.</summary>
+/// <summary>The events after a projection's position in <see cref="EventOrder"/>, and the cuts between them at which it can commit.</summary>
 /// <param name="first">The first page after the position's offset. It is not empty.</param>
 /// <param name="readMore">Returns nothing only at the end of all that is committed.</param>
 internal sealed class EventWindow(ProjectionPosition start, List<StoredEvent> first, Func<FeedOffset, Task<List<StoredEvent>>> readMore)
@@ -80,7 +80,7 @@ internal sealed class EventWindow(ProjectionPosition start, List<StoredEvent> fi
 
     private bool TryOrder(int forgiven)
     {
-        List<int[]> groups = new CausalOrder(_feed, index => IsApplied(index, Events.Count)).Sort(forgiven);
+        List<int[]> groups = new EventOrder(_feed, index => IsApplied(index, Events.Count)).Sort(forgiven);
         foreach (int[] group in groups)
         {
             foreach (int index in group)

@@ -2,8 +2,8 @@ using System.Text.Json;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

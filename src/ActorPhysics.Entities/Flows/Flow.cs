@@ -1,6 +1,6 @@
 using System.Runtime.ExceptionServices;
-using ActorPhysics.Effects;
 using ActorPhysics.Entities.Crashes;
+using ActorPhysics.Machines.Effects;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Flows;

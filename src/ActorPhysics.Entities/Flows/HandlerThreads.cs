@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Machines.Runtime;
 
 namespace ActorPhysics.Entities.Flows;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

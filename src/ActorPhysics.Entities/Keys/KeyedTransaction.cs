@@ -2,10 +2,9 @@ using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

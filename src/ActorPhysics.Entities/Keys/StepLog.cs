@@ -1,6 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -2,9 +2,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Serialization.Json;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Processes;

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

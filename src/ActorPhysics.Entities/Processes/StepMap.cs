@@ -1,5 +1,5 @@
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

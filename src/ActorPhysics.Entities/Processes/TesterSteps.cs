@@ -1,6 +1,6 @@
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -69,7 +69,7 @@ internal sealed class TesterSteps
         return next;
     }
 
-    /// <summary>Does for a deletion what <see cref="HeldAnswers"/> does.</summary>
+    /// <summary>Does for a deletion what <c>HeldAnswers</c> does.</summary>
     public void ReleaseAnswers(Outcome outcome, TesterItems before)
     {
         if (outcome is { ReleasesAnswers: { } release, Erases: false })

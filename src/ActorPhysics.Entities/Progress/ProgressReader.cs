@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Wire.Protos.Entities;

@@ -3,7 +3,7 @@ using System.Linq.Expressions;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 
 namespace ActorPhysics.Entities.Queries;
 

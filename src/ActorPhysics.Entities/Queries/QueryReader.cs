@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;

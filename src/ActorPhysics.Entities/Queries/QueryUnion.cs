@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;

@@ -1,4 +1,4 @@
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 
 namespace ActorPhysics.Entities.Queries;
 

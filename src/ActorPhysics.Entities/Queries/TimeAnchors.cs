@@ -1,7 +1,7 @@
 using System.Text;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;

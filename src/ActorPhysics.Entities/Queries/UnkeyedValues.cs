@@ -1,7 +1,8 @@
 using System.Text.Json;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Migration;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

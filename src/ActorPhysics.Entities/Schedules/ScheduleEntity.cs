@@ -1,6 +1,6 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Protocol.Clocks;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Schedules;

@@ -1,5 +1,5 @@
-using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Serialization.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

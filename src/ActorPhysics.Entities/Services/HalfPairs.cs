@@ -5,7 +5,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Services;

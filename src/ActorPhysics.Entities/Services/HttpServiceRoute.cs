@@ -3,7 +3,7 @@ using System.Text.Json;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Services;

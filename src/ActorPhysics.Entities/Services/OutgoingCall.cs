@@ -2,7 +2,7 @@ using System.Reflection;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

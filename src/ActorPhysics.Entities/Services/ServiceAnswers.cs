@@ -3,12 +3,13 @@ using System.Net;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
-using ActorPhysics.Effects;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Machines.Effects;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 
 namespace ActorPhysics.Entities.Services;
 

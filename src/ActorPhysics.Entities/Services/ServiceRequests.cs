@@ -1,7 +1,8 @@
 using System.Text.Json;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -4,8 +4,9 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Progress;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Machines.Effects;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 
 namespace ActorPhysics.Entities.Services;
 

@@ -2,7 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;

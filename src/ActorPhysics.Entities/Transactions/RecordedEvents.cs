@@ -1,7 +1,7 @@
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

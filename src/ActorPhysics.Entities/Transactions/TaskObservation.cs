@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 
 namespace ActorPhysics.Entities.Transactions;
 

@@ -1,7 +1,7 @@
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Transactions;

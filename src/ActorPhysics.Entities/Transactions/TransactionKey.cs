@@ -1,9 +1,8 @@
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Keys;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;

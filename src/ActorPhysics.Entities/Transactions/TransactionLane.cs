@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Protocol.Transactions;
 using Google.Protobuf;

@@ -6,7 +6,7 @@ using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Transactions;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;

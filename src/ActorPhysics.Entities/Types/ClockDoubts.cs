@@ -1,5 +1,5 @@
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Jobs;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Entities.Services;

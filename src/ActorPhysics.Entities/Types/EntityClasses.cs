@@ -1,4 +1,4 @@
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 
 namespace ActorPhysics.Entities.Types;
 

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Schedules;
-using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Entities.Types;
 

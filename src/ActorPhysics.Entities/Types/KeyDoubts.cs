@@ -1,14 +1,13 @@
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Jobs;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Types;
 
-/// <summary>Marks repeated work that may have had other ids, so that <see cref="HeldCalls"/> holds the calls that follow from it.</summary>
+/// <summary>Marks repeated work that may have had other ids, so that <c>HeldCalls</c> holds the calls that follow from it.</summary>
 internal static partial class KeyDoubts
 {
     /// <param name="outcome">Of a timer or a message.</param>

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text.Unicode;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Types;

@@ -1,9 +1,8 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Types;

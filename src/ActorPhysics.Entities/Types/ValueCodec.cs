@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Stored;
 
 namespace ActorPhysics.Entities.Types;
 

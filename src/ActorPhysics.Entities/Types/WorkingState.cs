@@ -1,6 +1,8 @@
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Serialization;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Serialization.Graphs;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Types;

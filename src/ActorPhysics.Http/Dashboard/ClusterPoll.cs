@@ -4,9 +4,9 @@ using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Hosting.Diagnostics;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard.Application;
+using ActorPhysics.Nodes.Diagnostics;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
@@ -15,13 +15,13 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Http.Dashboard;
 
 /// <summary>A node's status, or why there is none.</summary>
-internal sealed record NodeAnswer(ClusterNodeStatus Node, NodeStatus? Status, TimeSpan At, string? Trouble)
+internal sealed record PolledNode(ClusterNodeStatus Node, NodeStatus? Status, TimeSpan At, string? Trouble)
 {
     public Wire.Protos.Causal.InspectReply? Causal { get; init; }
 }
 
 /// <summary>A replica as its own node reports it.</summary>
-internal sealed record PolledReplica(NodeAnswer Answer, GroupStatus Group, ReplicaStatus Status)
+internal sealed record PolledReplica(PolledNode Answer, GroupStatus Group, ReplicaStatus Status)
 {
     public bool IsRunning => Status is { Role: not (ReplicaRole.Starting or ReplicaRole.Stopped or ReplicaRole.Repairing), StoppedBecause: "" };
 }
@@ -34,7 +34,7 @@ internal sealed class ClusterPoll
 
     /// <param name="expected">Groups that exist, whether or not a replica answered.</param>
     /// <param name="previous">The base of the rates; it is not retained.</param>
-    public ClusterPoll(NodeAnswer[] nodes, List<GroupRecord> expected, TimeSpan started, TimeSpan ended, ClusterPoll? previous)
+    public ClusterPoll(PolledNode[] nodes, List<GroupRecord> expected, TimeSpan started, TimeSpan ended, ClusterPoll? previous)
     {
         (Nodes, Ended) = (nodes, ended);
         Replicas = (from answer in nodes
@@ -54,27 +54,27 @@ internal sealed class ClusterPoll
         ];
         FindingRow[] findings = [.. _diagnosis.Findings.Select(found => new FindingRow(found.Title, found.Group == default ? null : IdOf(found.Group), found.Evidence, found.Advice))];
         CausalRow[] causal = [.. _causal.Select(space => RowOf(space, previous))];
-        View = new ClusterView([.. nodes.Select(node => RowOf(node, groups))], groups, causal, findings, [.. _diagnosis.Checked])
+        View = new ClusterPanel([.. nodes.Select(node => RowOf(node, groups))], groups, causal, findings, [.. _diagnosis.Checked])
         {
             Archive = ArchiveOf([.. nodes.Select(node => node.Status).OfType<NodeStatus>()]),
         };
     }
 
-    public NodeAnswer[] Nodes { get; }
+    public PolledNode[] Nodes { get; }
 
     public TimeSpan Ended { get; }
 
     /// <summary>Of each group the best informed replica comes first: the leader, if there is one.</summary>
     public ILookup<GroupId, PolledReplica> Replicas { get; }
 
-    public ClusterView View { get; }
+    public ClusterPanel View { get; }
 
     public bool HasEntities => View.Groups.Any(group => group.Space == EntityEnvelope.Name);
 
     /// <summary>Null without entities, and if the config group did not answer.</summary>
     public EntityShards? Shards { get; set; }
 
-    /// <inheritdoc cref="ClusterView.Entities"/>
+    /// <inheritdoc cref="ClusterPanel.Entities"/>
     public EntityCounts[]? Entities { get; set; }
 
     /// <summary>The slowest comes first.</summary>
@@ -90,7 +90,7 @@ internal sealed class ClusterPoll
     // As text, since a JavaScript number has 53 bits.
     private static string IdOf(GroupId group) => group.Value.ToString(CultureInfo.InvariantCulture);
 
-    private NodeRow RowOf(NodeAnswer answer, GroupRow[] groups) => new(
+    private NodeRow RowOf(PolledNode answer, GroupRow[] groups) => new(
         answer.Node.Name,
         answer.Node.Address,
         answer.Status?.Software,

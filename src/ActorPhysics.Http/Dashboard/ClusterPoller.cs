@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard.Application;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Protobuf;
@@ -46,8 +46,9 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
     private async Task<ClusterPoll> PollAsync()
     {
         TimeSpan started = Now;
-        NodeAnswer[] known = NodesNamedIn(_last?.Nodes ?? []).Any() ? _last!.Nodes : await AskAsync(await source.SeedsAsync().ConfigureAwait(false)).ConfigureAwait(false);
-        NodeAnswer[] answers = NodesNamedIn(known).Any() ? await AskAsync(NodesNamedIn(known)).ConfigureAwait(false) : known;
+        PolledNode[] known = NodesNamedIn(_last?.Nodes ?? []).Any() ? _last!.Nodes
+            : await AskAsync(await source.SeedsAsync().ConfigureAwait(false)).ConfigureAwait(false);
+        PolledNode[] answers = NodesNamedIn(known).Any() ? await AskAsync(NodesNamedIn(known)).ConfigureAwait(false) : known;
         List<GroupRecord> expected = Array.TrueForAll(answers, answer => answer.Status is not null) ? [] : await ExpectedGroupsAsync(answers).ConfigureAwait(false);
         var poll = new ClusterPoll(answers, expected, started, Now, started - _last?.Ended < MaxGap ? _last : null);
         poll.Shards = poll.HasEntities ? await EntityShards.FindAsync(source, poll).ConfigureAwait(false) : null;
@@ -67,36 +68,39 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
         return Array.TrueForAll(counts, answer => answer.IsDone) ? EntityCounts.Sum(counts.Select(answer => answer.Result)) : null;
     }
 
-    private static IEnumerable<ClusterNodeStatus> NodesNamedIn(NodeAnswer[] answers) => answers
+    private static IEnumerable<ClusterNodeStatus> NodesNamedIn(PolledNode[] answers) => answers
         .SelectMany(answer => answer.Status?.Nodes ?? [])
         .OrderBy(node => (node.Node, node.Address.Length == 0))
         .DistinctBy(node => node.Node);
 
-    private Task<NodeAnswer[]> AskAsync(IEnumerable<ClusterNodeStatus> nodes) => Task.WhenAll(nodes.Select(AskAsync));
+    private Task<PolledNode[]> AskAsync(IEnumerable<ClusterNodeStatus> nodes) => Task.WhenAll(nodes.Select(AskAsync));
 
-    private async Task<NodeAnswer> AskAsync(ClusterNodeStatus node)
+    private async Task<PolledNode> AskAsync(ClusterNodeStatus node)
     {
         PeerAnswer[] answers = await Task.WhenAll(
             source.AskAsync(node, default, RequestKind.Status, StatusOperation.EvidenceRequest),
             source.AskAsync(node, default, RequestKind.Causal, InspectCausal)).ConfigureAwait(false);
         if (!answers[0].IsDone || !NodeStatus.TryRead(answers[0].Result.Span, out NodeStatus? status) || status.Node != node.Node)
         {
-            return new NodeAnswer(node, Status: null, Now, answers[0].IsDone ? "the answer is not this node's status" : answers[0].Detail);
+            return new PolledNode(node, Status: null, Now, answers[0].IsDone ? "the answer is not this node's status" : answers[0].Detail);
         }
 
         // Every viewer sees the findings. The application's page has the details of a stall, for those who may see entities.
         status = status with { Problems = [.. status.Problems.Select(each => each.Stall is "" ? each : each with { Description = each.Stall })] };
-        return new NodeAnswer(node, status, Now, Trouble: null)
+        return new PolledNode(node, status, Now, Trouble: null)
         {
             Causal = answers[1].IsDone && GeneratedMessages.TryParse(InspectReply.Parser, answers[1].Result.Span, out InspectReply? reply) ? reply : null,
         };
     }
 
     /// <summary>Only the config group knows of a shard whose nodes are all down. A follower read needs no quorum.</summary>
-    private async Task<List<GroupRecord>> ExpectedGroupsAsync(NodeAnswer[] answers)
+    private async Task<List<GroupRecord>> ExpectedGroupsAsync(PolledNode[] answers)
     {
         var groups = new List<GroupRecord>();
-        NodeAnswer? host = answers.MaxBy(answer => answer.Status?.Groups.FirstOrDefault(group => group.Group == answer.Status.ConfigGroup)?.Replicas.Max(replica => replica.Applied));
+        PolledNode? host =
+            answers.MaxBy(
+                answer => answer.Status?.Groups.FirstOrDefault(
+                    group => group.Group == answer.Status.ConfigGroup)?.Replicas.Max(replica => replica.Applied));
         GroupId config = host?.Status?.ConfigGroup ?? default;
         for (bool hasMore = config != default; hasMore;)
         {

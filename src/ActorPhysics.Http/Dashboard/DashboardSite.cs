@@ -1,9 +1,9 @@
 using System.Globalization;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard.Application;
+using ActorPhysics.Nodes.Access;
+using ActorPhysics.Nodes.Monitoring;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http.Dashboard;
@@ -86,12 +86,12 @@ internal sealed class DashboardSite
     private async Task ServeClusterAsync(HttpContext context, Viewer viewer)
     {
         ClusterPoll poll = await _poller.LatestAsync().ConfigureAwait(false);
-        ClusterView view = poll.View with
+        ClusterPanel view = poll.View with
         {
             Entities = poll.Entities is [] || viewer.FiguresRefusal is null ? poll.Entities : null,
             Consumers = [.. poll.Consumers.Where(lag => viewer.Roles?.Require(AccessRole.Read, lag.Space) is null)],
         };
-        await context.Response.WriteAsJsonAsync(view, Views.Default.ClusterView, contentType: null, context.RequestAborted).ConfigureAwait(false);
+        await context.Response.WriteAsJsonAsync(view, Views.Default.ClusterPanel, contentType: null, context.RequestAborted).ConfigureAwait(false);
     }
 
     private async Task ServeGroupAsync(HttpContext context, AccessPolicy? viewer)
@@ -111,8 +111,8 @@ internal sealed class DashboardSite
             return;
         }
 
-        GroupView view = await new GroupReader(_source, poll, group, viewer).ReadAsync(entry, epoch).ConfigureAwait(false);
-        await context.Response.WriteAsJsonAsync(view, Views.Default.GroupView, contentType: null, context.RequestAborted).ConfigureAwait(false);
+        GroupPanel view = await new GroupReader(_source, poll, group, viewer).ReadAsync(entry, epoch).ConfigureAwait(false);
+        await context.Response.WriteAsJsonAsync(view, Views.Default.GroupPanel, contentType: null, context.RequestAborted).ConfigureAwait(false);
     }
 
     private static bool TryParse(string? text, out ulong? number)

@@ -1,12 +1,14 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.History;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Access;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Access;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;
@@ -24,7 +26,7 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
 
     /// <param name="index">The entry to describe; null for the last that the poll saw committed.</param>
     /// <param name="epoch">Chooses among the entries at that index; null prefers the committed one.</param>
-    public async Task<GroupView> ReadAsync(ulong? index, ulong? epoch)
+    public async Task<GroupPanel> ReadAsync(ulong? index, ulong? epoch)
     {
         var at = new LogIndex(index ?? _replicas[0].Status.Committed.Value);
         Task<(OutboxPage? Page, string? Note)> outbox = ReadEffectsAsync();
@@ -41,7 +43,7 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
         EntryView? entry = histories is [] || at == LogIndex.Zero ? null : EntryOf(tree, histories, at, epoch);
         MemberRow[] members = [.. Members().OrderBy(member => member.Node, StringComparer.Ordinal)];
         QueueRow[] queues = [.. (page?.Queues ?? []).Select(RowOf)];
-        return new GroupView(Newest.Ownership?.ToString(), members, [.. LinesOf(tree)], [.. notes], entry, queues, effects, effectsNote);
+        return new GroupPanel(Newest.Ownership?.ToString(), members, [.. LinesOf(tree)], [.. notes], entry, queues, effects, effectsNote);
     }
 
     private Task<PeerAnswer> AskAsync(PolledReplica replica, RequestKind kind, byte[] operation) =>
@@ -58,7 +60,7 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
 
     private IEnumerable<MemberRow> Members()
     {
-        foreach ((NodeAnswer answer, GroupStatus status, ReplicaStatus replica) in _replicas)
+        foreach ((PolledNode answer, GroupStatus status, ReplicaStatus replica) in _replicas)
         {
             string trouble = status.Incarnation == Newest.Incarnation ? replica.StoppedBecause : "superseded by a forced recovery";
             yield return new MemberRow(

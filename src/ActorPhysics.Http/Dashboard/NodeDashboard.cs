@@ -1,8 +1,9 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Access;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Requests;
 using Microsoft.AspNetCore.Http;
 

@@ -1,5 +1,5 @@
-using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Nodes.Access;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Http.Dashboard;

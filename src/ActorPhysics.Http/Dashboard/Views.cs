@@ -6,11 +6,11 @@ namespace ActorPhysics.Http.Dashboard;
 
 /// <summary>What the page is sent. Page/views.d.ts declares the same shapes.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
-[JsonSerializable(typeof(ClusterView))]
-[JsonSerializable(typeof(GroupView))]
+[JsonSerializable(typeof(ClusterPanel))]
+[JsonSerializable(typeof(GroupPanel))]
 internal sealed partial class Views : JsonSerializerContext;
 
-internal sealed record ClusterView(NodeRow[] Nodes, GroupRow[] Groups, CausalRow[] CausalSpaces, FindingRow[] Findings, string[] Checked)
+internal sealed record ClusterPanel(NodeRow[] Nodes, GroupRow[] Groups, CausalRow[] CausalSpaces, FindingRow[] Findings, string[] Checked)
 {
     /// <summary>Null if a shard did not answer, or the viewer may not read it.</summary>
     public EntityCounts[]? Entities { get; init; }
@@ -54,7 +54,7 @@ internal sealed record FindingRow(string Title, string? Group, string Evidence, 
 
 /// <param name="LogNotes">Contradictions, and why a part of the history is missing.</param>
 /// <param name="EffectsNote">Why effects are not listed.</param>
-internal sealed record GroupView(
+internal sealed record GroupPanel(
     string? Keys, MemberRow[] Members, LineView[] Lines, string[] LogNotes, EntryView? Entry,
     QueueRow[] Queues, EffectRow[] Effects, string? EffectsNote);
 

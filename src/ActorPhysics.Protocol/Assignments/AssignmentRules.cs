@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.Assignments;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
 

@@ -1,10 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 
 namespace ActorPhysics.Protocol.Assignments;
 
 /// <summary>An assignment as operators read it, by node.</summary>
-internal static class AssignmentText
+[Experimental("APINTERNAL")]
+public static class AssignmentText
 {
     public const string NoConfigGroup = "the config group does not answer, and only it can assign a primary or change the in-sync set";
 

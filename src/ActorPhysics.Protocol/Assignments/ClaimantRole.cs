@@ -1,4 +1,5 @@
 using ActorPhysics.Core;
+using ActorPhysics.Core.Assignments;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -75,7 +76,7 @@ internal sealed class ClaimantRole(ReplicaState state, IRoleSwitch roles, Replic
     public override Role Fork(in RoleParts parts) =>
         new ClaimantRole(parts.State, parts.Roles, suspect, handOverEnds) { _promise = _promise, _request = _request, _isUnanswered = _isUnanswered };
 
-    public override void DigestTo(StateDigest digest)
+    public override void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(suspect);
         digest.AddRemaining(handOverEnds);

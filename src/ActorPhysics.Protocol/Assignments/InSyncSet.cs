@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.Assignments;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
@@ -169,7 +170,7 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
         _disk = _disk,
     };
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.AddAssignment(Current);
         digest.AddAssignment(_proposed);

@@ -90,7 +90,7 @@ internal sealed class PreClaimantRole(ReplicaState state, IRoleSwitch roles) : R
         _due = _due,
     };
 
-    public override void DigestTo(StateDigest digest)
+    public override void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_granted, Quorums);
         digest.Add(_refused, Quorums);

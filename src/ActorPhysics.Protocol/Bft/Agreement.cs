@@ -1,9 +1,10 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Bft;
 
 /// <summary>The normal case: propose, prepare and commit, one index at a time.</summary>
-internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger views)
+internal sealed class Agreement(BftMemberState state, RequestPool pool, ViewChanger views)
 {
     /// <summary>Later indexes are buffered, so that a slow member keeps up. Earlier ones are kept to find conflicting votes.</summary>
     public const int Window = 16;
@@ -21,7 +22,7 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
 
     public void OnProposal(BftMessage.Proposal proposal)
     {
-        (Vote vote, Block block) = proposal;
+        (BftVote vote, Block block) = proposal;
         if (vote.Statement.Kind != StatementKind.Prepare || vote.Statement.View != state.View || vote.Author != state.Leader
             || SlotAt(block.Index) is not { } slot || !block.IsNamedBy(vote.Statement) || !Group.IsValid(vote))
         {
@@ -36,7 +37,7 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
         OnVote(vote, isVerified: true);
     }
 
-    public void OnVote(Vote vote, bool isVerified = false)
+    public void OnVote(BftVote vote, bool isVerified = false)
     {
         Slot? slot = SlotAt(vote.Statement.Index);
         if ((vote.Statement.Kind == StatementKind.Prepare ? slot?.Prepares : slot?.Commits)?.Add(vote, isVerified) is not { } proof)
@@ -158,9 +159,9 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
         && block.Requests.DistinctBy(request => request.Digest).Count() == block.Requests.Length
         && block.Requests.All(request => RequestPool.IsFresh(request, block.Time) && (pool.Contains(request) || Group.IsValid(request)));
 
-    private Vote Prepare(Block block)
+    private BftVote Prepare(Block block)
     {
-        Vote vote = state.Sign(new Statement(StatementKind.Prepare, state.View, block.Index, block.Digest));
+        BftVote vote = state.Sign(new Statement(StatementKind.Prepare, state.View, block.Index, block.Digest));
         state.Hold(block);
         state.Store(new BftRecord.Prepared(vote));
         OnVote(vote, isVerified: true);
@@ -178,14 +179,14 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
 
     private void VoteToCommit(Statement prepared)
     {
-        Vote vote = state.Sign(prepared with { Kind = StatementKind.Commit });
+        BftVote vote = state.Sign(prepared with { Kind = StatementKind.Commit });
         state.Send(new BftMessage.Votes([vote]));
         OnVote(vote, isVerified: true);
     }
 
     private bool TryCommit(Slot slot)
     {
-        foreach (Vote vote in slot.Commits.Unverified)
+        foreach (BftVote vote in slot.Commits.Unverified)
         {
             Block? block = state.Find(vote.Statement) ?? slot.Proposal?.Block;
             if (block?.IsNamedBy(vote.Statement) == true && slot.Commits.TryCertify(vote.Statement) is { } certificate)

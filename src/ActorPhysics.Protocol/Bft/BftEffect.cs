@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Bft;

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 
@@ -5,23 +6,23 @@ namespace ActorPhysics.Protocol.Bft;
 
 /// <summary>
 /// One member of a Byzantine group: PBFT with one block in flight (docs/design/byzantine.md). Pass it inputs, call <see cref="Flush"/>, and run
-/// <see cref="MemberState.Effects"/>. No message makes it throw.
+/// <see cref="BftMemberState.Effects"/>. No message makes it throw.
 /// </summary>
 internal sealed class BftReplica
 {
     private const int RetransmitTicks = 3;
 
     private readonly ViewChanger _views;
-    private readonly Admission _admission;
+    private readonly BftAdmission _admission;
     private ulong _ticks;
-    private Vote? _preparedAtLastTick;
+    private BftVote? _preparedAtLastTick;
 
-    public BftReplica(MemberState state)
+    public BftReplica(BftMemberState state)
     {
         State = state;
         state.Open();
         state.OnKeyChanged = OnKeyChanged;
-        _admission = new Admission(state);
+        _admission = new BftAdmission(state);
         Pool = new RequestPool(state.Group, state.Options);
         _views = new ViewChanger(state, Pool);
         Agreement = new Agreement(state, Pool, _views);
@@ -29,7 +30,7 @@ internal sealed class BftReplica
         CatchUp = new CatchUp(state, Agreement);
     }
 
-    public MemberState State { get; }
+    public BftMemberState State { get; }
 
     public RequestPool Pool { get; }
 
@@ -161,7 +162,7 @@ internal sealed class BftReplica
         _admission.OnKeyChanged(member);
     }
 
-    private void OnVote(Vote vote)
+    private void OnVote(BftVote vote)
     {
         switch (vote.Statement.Kind)
         {

@@ -1,9 +1,10 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Bft;
 
 /// <summary>Exchanges heartbeats, and fetches what this member lacks from its peers in turn.</summary>
-internal sealed class CatchUp(MemberState state, Agreement agreement)
+internal sealed class CatchUp(BftMemberState state, Agreement agreement)
 {
     private const int AnswersPerTick = 16;
     private const int KeyChangesPerMessage = 2;

@@ -1,14 +1,15 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Bft;
 
 /// <summary>Makes one of this member's snapshots stable once a quorum has signed the same.</summary>
-internal sealed class CheckpointVotes(MemberState state)
+internal sealed class CheckpointVotes(BftMemberState state)
 {
     public const int MaxPending = 4;
 
     private readonly List<StateSummary> _pending = [];
-    private readonly SortedDictionary<NodeId, List<Vote>> _votes = [];
+    private readonly SortedDictionary<NodeId, List<BftVote>> _votes = [];
 
     /// <summary>This member's snapshots after the stable one, oldest first.</summary>
     public IReadOnlyList<StateSummary> Pending => _pending;
@@ -36,8 +37,8 @@ internal sealed class CheckpointVotes(MemberState state)
         }
 
         // The others may need a vote that completes this member's own certificate, so it is sent before it is counted.
-        List<Vote> known = _votes.GetValueOrDefault(state.Self) ?? [];
-        Vote[] own =
+        List<BftVote> known = _votes.GetValueOrDefault(state.Self) ?? [];
+        BftVote[] own =
         [
             .. _pending.Where(snapshot => snapshot.Index > state.Group.LastChangeOf(state.Self))
                 .Select(snapshot => known.Find(vote => vote.Statement == snapshot.Statement) ?? state.Sign(snapshot.Statement)),
@@ -51,9 +52,9 @@ internal sealed class CheckpointVotes(MemberState state)
 
     public void OnKeyChanged(NodeId member) => _votes.Remove(member);
 
-    public void OnVote(Vote vote)
+    public void OnVote(BftVote vote)
     {
-        List<Vote> known = _votes.GetValueOrDefault(vote.Author) ?? [];
+        List<BftVote> known = _votes.GetValueOrDefault(vote.Author) ?? [];
         if (vote.Statement.Index > state.StableIndex && !known.Exists(held => held.Statement == vote.Statement) && state.Group.IsValid(vote))
         {
             _votes[vote.Author] = [.. known.Append(vote).OrderBy(held => held.Statement.Index).TakeLast(MaxPending)];
@@ -77,7 +78,7 @@ internal sealed class CheckpointVotes(MemberState state)
 
     private void TryCertify(Statement statement)
     {
-        Vote[] equal = [.. _votes.Values.SelectMany(votes => votes).Where(vote => vote.Statement == statement)];
+        BftVote[] equal = [.. _votes.Values.SelectMany(votes => votes).Where(vote => vote.Statement == statement)];
         if (equal.Length >= state.Group.QuorumSize)
         {
             Adopt(new QuorumCertificate(statement, equal));

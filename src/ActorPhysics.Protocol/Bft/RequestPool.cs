@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 

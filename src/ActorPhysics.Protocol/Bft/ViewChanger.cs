@@ -1,9 +1,10 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Bft;
 
 /// <summary>Decides when a view ends, and starts the next one.</summary>
-internal sealed class ViewChanger(MemberState state, RequestPool pool)
+internal sealed class ViewChanger(BftMemberState state, RequestPool pool)
 {
     private const int MaxDoublings = 6;
 
@@ -13,7 +14,7 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
     // A leader that commits one request per timeout would otherwise let the queue grow until every call times out.
     private const int BacklogTimeouts = 4;
 
-    private readonly SortedDictionary<NodeId, Vote> _complaints = [];
+    private readonly SortedDictionary<NodeId, BftVote> _complaints = [];
     private readonly SortedDictionary<NodeId, BftMessage.ViewChange> _changes = [];
     private SignedRequest? _timed;
     private int _waitedTicks;
@@ -57,7 +58,7 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
             ReportLock();
 
             // Their authors forget them in a restart, and this member cannot return to the old view.
-            foreach (Vote[] complaints in state.Complaints.Chunk(BftMessage.Votes.MaxItems))
+            foreach (BftVote[] complaints in state.Complaints.Chunk(BftMessage.Votes.MaxItems))
             {
                 state.Send(new BftMessage.Votes(complaints));
             }
@@ -79,7 +80,7 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
         }
     }
 
-    public void OnComplaint(Vote vote)
+    public void OnComplaint(BftVote vote)
     {
         if (state.MayVote && vote.Statement.View > Math.Max(state.View, WantedBy(vote.Author)) && Group.IsValid(vote))
         {

@@ -1,14 +1,16 @@
+using ActorPhysics.Core.Bft;
+
 namespace ActorPhysics.Protocol.Bft;
 
 /// <summary>Each member's newest vote of one kind at one index. A signature is checked only when something depends on it.</summary>
 internal sealed class VoteSet(BftGroup group)
 {
-    private readonly (Vote? Vote, bool IsVerified)[] _votes = new (Vote?, bool)[group.Members.Length];
+    private readonly (BftVote? Vote, bool IsVerified)[] _votes = new (BftVote?, bool)[group.Members.Length];
 
-    public IEnumerable<Vote> Unverified => _votes.Select(held => held.Vote).OfType<Vote>();
+    public IEnumerable<BftVote> Unverified => _votes.Select(held => held.Vote).OfType<BftVote>();
 
     /// <returns>The proof, if the vote conflicts with the one that is held.</returns>
-    public Equivocation? Add(Vote vote, bool isVerified)
+    public Equivocation? Add(BftVote vote, bool isVerified)
     {
         int author = group.Members.IndexOf(vote.Author);
         if (author < 0)
@@ -45,7 +47,7 @@ internal sealed class VoteSet(BftGroup group)
             return null;
         }
 
-        List<Vote> valid = [.. _votes.Where(held => held.IsVerified && held.Vote!.Statement == statement).Select(held => held.Vote!).Take(needed)];
+        List<BftVote> valid = [.. _votes.Where(held => held.IsVerified && held.Vote!.Statement == statement).Select(held => held.Vote!).Take(needed)];
         for (int author = 0; author < _votes.Length && valid.Count < needed; author++)
         {
             if (_votes[author] is ({ } vote, false) && vote.Statement == statement && Verify(author))
@@ -60,7 +62,7 @@ internal sealed class VoteSet(BftGroup group)
     /// <summary>Drops the author's vote if it is forged.</summary>
     private bool Verify(int author)
     {
-        (Vote? vote, bool isVerified) = _votes[author];
+        (BftVote? vote, bool isVerified) = _votes[author];
         _votes[author] = isVerified || group.IsValid(vote!) ? (vote, true) : default;
         return _votes[author].IsVerified;
     }

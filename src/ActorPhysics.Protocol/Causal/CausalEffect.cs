@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Causal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Crdts;

@@ -1,4 +1,5 @@
-using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.Crdts;
 
 namespace ActorPhysics.Protocol.Causal;
 

@@ -1,6 +1,8 @@
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Line.Inputs;
 

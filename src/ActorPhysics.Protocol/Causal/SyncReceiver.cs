@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorPhysics.Core.Causal;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Inputs;
 

@@ -28,23 +28,23 @@ internal sealed class NodeSight
 
     public bool DeclinesLeaders { get; set; }
 
-    /// <inheritdoc cref="NodeReport.DiskRoomBytes"/>
+    /// <inheritdoc cref="HostingReport.DiskRoomBytes"/>
     public long? DiskRoomBytes { get; set; }
 
-    /// <inheritdoc cref="NodeReport.HasWrongClock"/>
+    /// <inheritdoc cref="HostingReport.HasWrongClock"/>
     public bool HasWrongClock { get; set; }
 
-    /// <inheritdoc cref="NodeReport.IsOnProbation"/>
+    /// <inheritdoc cref="HostingReport.IsOnProbation"/>
     public bool IsOnProbation { get; set; }
 
-    /// <inheritdoc cref="NodeReport.KnowsSetReplicas"/>
+    /// <inheritdoc cref="HostingReport.KnowsSetReplicas"/>
     public bool KnowsSetReplicas { get; set; }
 
-    /// <inheritdoc cref="NodeReport.DeclinedGroups"/>
+    /// <inheritdoc cref="HostingReport.DeclinedGroups"/>
     public SortedSet<GroupId> DeclinedGroups { get; set; } = [];
 
     /// <summary>The replicas that live there, by the last whole report, and by the reports and finished orders since.</summary>
-    public SortedDictionary<GroupId, HostedReplica> Hosted { get; } = [];
+    public SortedDictionary<GroupId, ReplicaOnNode> Hosted { get; } = [];
 }
 
 /// <summary>What was heard of an incarnation of a group: its newest leader's last word.</summary>
@@ -87,7 +87,7 @@ internal sealed class ClusterSight
     }
 
     /// <summary>A node said that it hosts what it was ordered to.</summary>
-    public void NoteHosted(NodeId node, HostedReplica replica)
+    public void NoteHosted(NodeId node, ReplicaOnNode replica)
     {
         if (_nodes.TryGetValue(node, out NodeSight? sight))
         {
@@ -105,7 +105,7 @@ internal sealed class ClusterSight
     /// </summary>
     /// <param name="floor">The node has refused the ids up to this one.</param>
     private ReplicaId? LeftOn(NodeId node, GroupConfiguration now, ReplicaId floor) =>
-        _nodes.TryGetValue(node, out NodeSight? sight) && sight.Hosted.TryGetValue(now.Group, out HostedReplica left)
+        _nodes.TryGetValue(node, out NodeSight? sight) && sight.Hosted.TryGetValue(now.Group, out ReplicaOnNode left)
         && left.Incarnation == now.Incarnation && left.Replica.CompareTo(now.HighestReplica) > 0 && left.Replica.CompareTo(floor) > 0
             ? left.Replica
             : null;
@@ -118,10 +118,10 @@ internal sealed class ClusterSight
     public GroupSight? Find(GroupId group, GroupIncarnation incarnation) =>
         _groups.TryGetValue(group, out List<GroupSight>? sights) ? sights.Find(sight => sight.Report.Configuration.Incarnation == incarnation) : null;
 
-    public void Learn(MonotonicTime now, NodeReport report)
+    public void Learn(MonotonicTime now, HostingReport report)
     {
         SortedDictionary<NodeId, NodeSight> known = _weightless;
-        if (report.Weight != NodeReport.NoWeight)
+        if (report.Weight != HostingReport.NoWeight)
         {
             _weightless.Remove(report.Node);
             known = _nodes;
@@ -147,7 +147,7 @@ internal sealed class ClusterSight
             sight.WasCompared = false;
         }
 
-        foreach (HostedReplica hosted in report.Hosted)
+        foreach (ReplicaOnNode hosted in report.Hosted)
         {
             sight.Hosted[hosted.Group] = hosted;
         }

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Assignments;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Protocol.Assignments;
 
 namespace ActorPhysics.Protocol.ControlPlane;
 

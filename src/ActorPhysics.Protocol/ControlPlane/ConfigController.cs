@@ -1,5 +1,5 @@
-using System.ComponentModel;
 using ActorPhysics.Core;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
@@ -10,8 +10,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// Sees to it that what the config group decided is carried out (docs/design/space-runtime.md). It acts while its replica leads the config group, and on applied
 /// state alone: whatever it orders was decided for good, or is refused by whoever has moved on. It remembers nothing that its successor could miss.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConfigController
+internal sealed class ConfigController
 {
     private readonly ControlDesk _desk;
     private readonly GroupPursuit _groups;
@@ -162,10 +161,10 @@ public sealed class ConfigController
         }
     }
 
-    private void OnReport(NodeReport report)
+    private void OnReport(HostingReport report)
     {
         _desk.Sight.Learn(_desk.Now, report);
-        if (report.Weight == NodeReport.NoWeight)
+        if (report.Weight == HostingReport.NoWeight)
         {
             return;
         }

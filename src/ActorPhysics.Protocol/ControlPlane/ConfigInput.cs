@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.ControlPlane;
 
 /// <summary>Everything that can happen to the config actor. The stepper reads no clock: each input brings the host's. The hierarchy is closed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class ConfigInput(MonotonicTime now)
+internal abstract class ConfigInput(MonotonicTime now)
 {
     public MonotonicTime Now { get; } = now;
 }
@@ -15,48 +13,41 @@ public abstract class ConfigInput(MonotonicTime now)
 /// The replica beside which the actor lives leads the config group, and has applied an entry of its own epoch: its state holds everything that was ever
 /// decided. What was known of nodes and orders before is forgotten.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OfficeTaken(MonotonicTime now, ConfigState state) : ConfigInput(now)
+internal sealed class OfficeTaken(MonotonicTime now, ConfigState state) : ConfigInput(now)
 {
     public ConfigState State { get; } = state;
 }
 
 /// <summary>The replica leads no more: nothing is ordered until it does again.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OfficeLost(MonotonicTime now) : ConfigInput(now);
+internal sealed class OfficeLost(MonotonicTime now) : ConfigInput(now);
 
 /// <summary>The replica applied commands.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StateDecided(MonotonicTime now, ConfigState state) : ConfigInput(now)
+internal sealed class StateDecided(MonotonicTime now, ConfigState state) : ConfigInput(now)
 {
     public ConfigState State { get; } = state;
 }
 
 /// <summary>A node reported.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReportArrived(MonotonicTime now, NodeReport report) : ConfigInput(now)
+internal sealed class ReportArrived(MonotonicTime now, HostingReport report) : ConfigInput(now)
 {
-    public NodeReport Report { get; } = report;
+    public HostingReport Report { get; } = report;
 }
 
 /// <summary>The host takes a node for gone. It may be wrong: the node is missed earlier than others, unless it reports.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeDoubted(MonotonicTime now, NodeId node) : ConfigInput(now)
+internal sealed class NodeDoubted(MonotonicTime now, NodeId node) : ConfigInput(now)
 {
     public NodeId Node { get; } = node;
 }
 
 /// <summary>An order was answered, or no answer is to be expected any more.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OrderEnded(MonotonicTime now, OrderNumber order, OrderOutcome outcome) : ConfigInput(now)
+internal sealed class OrderEnded(MonotonicTime now, OrderNumber order, OrderOutcome outcome) : ConfigInput(now)
 {
     public OrderNumber Order { get; } = order;
     public OrderOutcome Outcome { get; } = outcome;
 }
 
 /// <summary>The time of the last <see cref="WakeAt"/> came.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TimeCame(MonotonicTime now, LogTime wallTime) : ConfigInput(now)
+internal sealed class TimeCame(MonotonicTime now, LogTime wallTime) : ConfigInput(now)
 {
     /// <summary>Only to say since when a node is absent, and to compare with that.</summary>
     public LogTime WallTime { get; } = wallTime;
@@ -66,8 +57,7 @@ public sealed class TimeCame(MonotonicTime now, LogTime wallTime) : ConfigInput(
 }
 
 /// <summary>How an order ended.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum OrderEnd
+internal enum OrderEnd
 {
     Done = 0,
 
@@ -87,5 +77,4 @@ public enum OrderEnd
 /// <summary>An order's end, with what a giver says when it has handed out.</summary>
 /// <param name="Detail">For people.</param>
 /// <param name="Freeze">Of a <see cref="HandOutOrder"/> that was done: verified evidence.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OrderOutcome(OrderEnd End, string Detail = "", HandoffFreeze? Freeze = null);
+internal sealed record OrderOutcome(OrderEnd End, string Detail = "", HandoffFreeze? Freeze = null);

@@ -8,7 +8,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 public sealed record ConfigPolicy
 {
     /// <summary>Limits of the moves that the planner asks for.</summary>
-    public PlacementPolicy Placement { get; init; } = new();
+    internal PlacementPolicy Placement { get; init; } = new();
 
     /// <summary>A node of which nothing was heard for this long is absent.</summary>
     public TimeSpan AbsentAfter { get; init; } = TimeSpan.FromSeconds(5);

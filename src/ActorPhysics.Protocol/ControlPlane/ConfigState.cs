@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
+using ActorPhysics.Core.Assignments;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
@@ -17,8 +18,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// Invariant: every shard's group is on record and serves or is being founded; a space has at most one handoff under way; a group has at most one move, and
 /// during a handoff only one that restores its copies; ids are given in ascending order and never twice.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ConfigState
+internal sealed record ConfigState
 {
     private ConfigState()
     {
@@ -101,10 +101,10 @@ public sealed record ConfigState
     /// <param name="place">The command's place in the log: it makes the incarnations of new groups unique.</param>
     public (ConfigState Next, ConfigResult Result) Apply(ConfigCommand command, in CommandPlace place) => command switch
     {
-        RegisterNode register => CausalSpaceRules.ReplaceDraining(NodeRules.Register(this, register)),
-        DrainNode drain => CausalSpaceRules.ReplaceDraining(NodeRules.Drain(this, drain)),
-        RemoveNode remove => NodeRules.Remove(this, remove),
-        NoteNode note => CausalSpaceRules.ReplaceDraining(NodeRules.Note(this, note)),
+        RegisterNode register => CausalSpaceRules.ReplaceDraining(NodeRecordRules.Register(this, register)),
+        DrainNode drain => CausalSpaceRules.ReplaceDraining(NodeRecordRules.Drain(this, drain)),
+        RemoveNode remove => NodeRecordRules.Remove(this, remove),
+        NoteNode note => CausalSpaceRules.ReplaceDraining(NodeRecordRules.Note(this, note)),
         CreateSpace create => SpaceRules.Create(this, create, place),
         DeleteSpace delete => SpaceRules.Delete(this, delete),
         SetReplicas set => SpaceRules.SetReplicas(this, set),

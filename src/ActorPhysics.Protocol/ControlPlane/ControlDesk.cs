@@ -67,7 +67,7 @@ internal sealed class ControlDesk(ConfigPolicy policy)
 
         if (order is HostOrder host && ended.Outcome.End == OrderEnd.Done)
         {
-            Sight.NoteHosted(node, new HostedReplica(host.Group, host.Incarnation, host.Replica));
+            Sight.NoteHosted(node, new ReplicaOnNode(host.Group, host.Incarnation, host.Replica));
         }
 
         return order;

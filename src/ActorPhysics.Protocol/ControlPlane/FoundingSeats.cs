@@ -83,7 +83,8 @@ internal sealed class FoundingSeats
         ImmutableArray<PlacedMember> members =
         [
             .. nodes.Select((node, i) => new PlacedMember(
-                new Member(new ReplicaId((ulong)i + 1), node.Node, i < space.Settings.Replicas ? MemberRole.Voter : MemberRole.Witness), node.Domain)),
+                new Member(new ReplicaId((ulong)i + 1), node.Node,
+                    i < space.Settings.Replicas ? MemberRole.Voter : MemberRole.Witness), node.Domain)),
         ];
         GroupConfiguration? founding = space.TryConfigure(group, IncarnationOf(group, place), ConfigEpoch.Founding, members, out refusal);
         return founding is null ? null : new GroupCharter($"{space.Name}/{shard}", new MachineName(space.Settings.Specification, space.Settings.Storage).ToString(), founding, keys);

@@ -145,7 +145,7 @@ internal sealed class GroupPursuit(ControlDesk desk)
     }
 
     /// <summary>Retires the reported replicas whose groups are forgotten.</summary>
-    public void Compare(NodeReport report)
+    public void Compare(HostingReport report)
     {
         foreach ((GroupId group, GroupIncarnation incarnation, _) in report.Hosted)
         {

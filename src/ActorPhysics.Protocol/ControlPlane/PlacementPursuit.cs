@@ -33,7 +33,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
     public void Rest(GroupId group) => _resting[group] = desk.Now + desk.Policy.PlanEvery * 10;
 
     /// <summary>Registers who reports, and notes who is back.</summary>
-    public void Welcome(NodeReport report)
+    public void Welcome(HostingReport report)
     {
         NodeRecord? known = desk.State.Nodes.GetValueOrDefault(report.Node);
         bool isNews = known is null || known.Name != report.Name || known.Address != report.Address || known.Zone != report.Zone || known.Weight != report.Weight;

@@ -1,4 +1,4 @@
-using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Core.Crdts;
 
 namespace ActorPhysics.Protocol.Escrow;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
@@ -7,11 +6,10 @@ using ActorPhysics.Protocol.Assignments;
 namespace ActorPhysics.Protocol.Fingerprints;
 
 /// <summary>What counts of configurations: who belongs to them, in which role, and the quorums, under whatever names.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ConfigurationDigests
+internal static class ConfigurationDigests
 {
     /// <summary>The configuration that a group was founded with never changes within a search: of it, its epoch alone counts.</summary>
-    public static void Add(this StateDigest digest, ConfigurationTrail trail)
+    public static void Add(this FingerprintBuilder digest, ConfigurationTrail trail)
     {
         ArgumentNullException.ThrowIfNull(digest);
         ArgumentNullException.ThrowIfNull(trail);
@@ -27,7 +25,7 @@ public static class ConfigurationDigests
         }
     }
 
-    public static void Add(this StateDigest digest, GroupConfiguration configuration)
+    public static void Add(this FingerprintBuilder digest, GroupConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(digest);
         ArgumentNullException.ThrowIfNull(configuration);
@@ -42,7 +40,7 @@ public static class ConfigurationDigests
         }
     }
 
-    internal static void AddAssignment(this StateDigest digest, Assignment? assignment)
+    internal static void AddAssignment(this FingerprintBuilder digest, Assignment? assignment)
     {
         digest.Add(assignment is not null);
         if (assignment is not null)
@@ -55,14 +53,14 @@ public static class ConfigurationDigests
         }
     }
 
-    private static void AddMembers(StateDigest digest, IEnumerable<Member> members) =>
+    private static void AddMembers(FingerprintBuilder digest, IEnumerable<Member> members) =>
         digest.AddUnordered(members, static (each, member) =>
         {
             each.Add(member.Replica);
             each.Add((ulong)member.Role);
         });
 
-    private static void Add(StateDigest digest, QuorumRule rule)
+    private static void Add(FingerprintBuilder digest, QuorumRule rule)
     {
         switch (rule)
         {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -12,10 +11,9 @@ namespace ActorPhysics.Protocol.Fingerprints;
 /// What counts of the line protocol's immutable data. A proof counts by what it proves: which of several quorums proved it makes no difference
 /// to anything that follows.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LineDigests
+internal static class LineDigests
 {
-    public static void Add(this StateDigest digest, LogEntry entry)
+    public static void Add(this FingerprintBuilder digest, LogEntry entry)
     {
         ArgumentNullException.ThrowIfNull(digest);
         ArgumentNullException.ThrowIfNull(entry);
@@ -41,7 +39,7 @@ public static class LineDigests
         }
     }
 
-    public static void Add(this StateDigest digest, IReadOnlyList<LogEntry> entries)
+    public static void Add(this FingerprintBuilder digest, IReadOnlyList<LogEntry> entries)
     {
         ArgumentNullException.ThrowIfNull(digest);
         ArgumentNullException.ThrowIfNull(entries);
@@ -52,21 +50,21 @@ public static class LineDigests
         }
     }
 
-    public static void Add(this StateDigest digest, CommitCertificate? certificate)
+    public static void Add(this FingerprintBuilder digest, CommitCertificate? certificate)
     {
         ArgumentNullException.ThrowIfNull(digest);
         digest.Add(certificate?.Frontier);
         digest.Add(certificate?.ConfigEpoch.Value ?? 0UL);
     }
 
-    public static void Add(this StateDigest digest, CommitEvidence? evidence)
+    public static void Add(this FingerprintBuilder digest, CommitEvidence? evidence)
     {
         ArgumentNullException.ThrowIfNull(digest);
         digest.Add(evidence?.Frontier);
         digest.Add(evidence?.ConfigEpoch.Value ?? 0UL);
     }
 
-    public static void Add(this StateDigest digest, in BoundariesView boundaries)
+    public static void Add(this FingerprintBuilder digest, in BoundariesView boundaries)
     {
         ArgumentNullException.ThrowIfNull(digest);
         digest.Add(boundaries.Appended);
@@ -78,7 +76,7 @@ public static class LineDigests
         digest.Add(boundaries.SnapshotThrough);
     }
 
-    public static void Add(this StateDigest digest, IReadOnlyList<RequestToken> requests)
+    public static void Add(this FingerprintBuilder digest, IReadOnlyList<RequestToken> requests)
     {
         ArgumentNullException.ThrowIfNull(digest);
         ArgumentNullException.ThrowIfNull(requests);
@@ -90,7 +88,7 @@ public static class LineDigests
         }
     }
 
-    public static void Add(this StateDigest digest, SnapshotDescription? snapshot)
+    public static void Add(this FingerprintBuilder digest, SnapshotDescription? snapshot)
     {
         ArgumentNullException.ThrowIfNull(digest);
         digest.Add(snapshot?.Position);
@@ -100,7 +98,7 @@ public static class LineDigests
         digest.Add(snapshot?.Header.LengthBytes ?? 0);
     }
 
-    public static void Add(this StateDigest digest, LineMessage message)
+    public static void Add(this FingerprintBuilder digest, LineMessage message)
     {
         ArgumentNullException.ThrowIfNull(digest);
         ArgumentNullException.ThrowIfNull(message);
@@ -116,7 +114,7 @@ public static class LineDigests
     }
 
     /// <summary>What a record of the line's log and promises says; records of snapshots and repairs are not searched.</summary>
-    public static void Add(this StateDigest digest, HistoryEvent record)
+    public static void Add(this FingerprintBuilder digest, HistoryEvent record)
     {
         ArgumentNullException.ThrowIfNull(digest);
         switch (record)
@@ -146,7 +144,7 @@ public static class LineDigests
         }
     }
 
-    private static bool AddElection(StateDigest digest, LineMessage message)
+    private static bool AddElection(FingerprintBuilder digest, LineMessage message)
     {
         switch (message)
         {
@@ -190,7 +188,7 @@ public static class LineDigests
         }
     }
 
-    private static bool AddReplication(StateDigest digest, LineMessage message)
+    private static bool AddReplication(FingerprintBuilder digest, LineMessage message)
     {
         switch (message)
         {
@@ -234,7 +232,7 @@ public static class LineDigests
         }
     }
 
-    private static bool AddTransfers(StateDigest digest, LineMessage message)
+    private static bool AddTransfers(FingerprintBuilder digest, LineMessage message)
     {
         switch (message)
         {

@@ -1,11 +1,8 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Protocol.Fingerprints;
 
 /// <summary>What a search can know will not be asked of a replica any more, so that states which differ only in it are one.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MootPoints
+internal enum MootPoints
 {
     None = 0,
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Fingerprints;
@@ -8,8 +7,7 @@ namespace ActorPhysics.Protocol.Fingerprints;
 /// Other names for the replicas of a group. Voters of equal standing are interchangeable, so a search need visit only one of all the states
 /// that differ by a renaming (Clarke, Emerson, Jha and Sistla, 1998).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplicaRenaming
+internal sealed class ReplicaRenaming
 {
     private readonly ImmutableArray<ReplicaId> _names;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.Fitness;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Fitness;

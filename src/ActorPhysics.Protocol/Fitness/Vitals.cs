@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.Fitness;
 
 namespace ActorPhysics.Protocol.Fitness;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -26,8 +25,7 @@ namespace ActorPhysics.Protocol.Line;
 /// certificates for every move that cannot be taken back. It has one entry point, reads no clock, no chance and no storage, and does
 /// nothing but append effects. A refused input changes nothing.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LineReplica : IRoleSwitch
+internal sealed class LineReplica : IRoleSwitch
 {
     private readonly ReplicaState _state;
     private readonly Applier _applier;
@@ -485,9 +483,9 @@ public sealed class LineReplica : IRoleSwitch
         {
             _state.Emit(new RefuseRequests(read.Requests, Refusal.Unavailable, _state.Leader));
         }
-        else if (read.Level == ReadLevel.Follower)
+        else if (read.Level == LineReadLevel.Follower)
         {
-            _state.Emit(new ServeReads(ReadLevel.Follower, read.Requests, _state.Boundaries.Applied, certificate: null));
+            _state.Emit(new ServeReads(LineReadLevel.Follower, read.Requests, _state.Boundaries.Applied, certificate: null));
         }
         else
         {
@@ -676,7 +674,7 @@ public sealed class LineReplica : IRoleSwitch
     /// equal fingerprints answer equal inputs with equal effects, up to the numbers of journal records, the random draws in deadlines and tokens,
     /// and which of several valid proofs an evidence names.
     /// </summary>
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         ArgumentNullException.ThrowIfNull(digest);
         _state.DigestTo(digest);

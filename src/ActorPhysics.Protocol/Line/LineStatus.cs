@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -12,8 +11,7 @@ namespace ActorPhysics.Protocol.Line;
 /// <param name="RetainedBytes">Of the entries that are kept.</param>
 /// <param name="Peers">What a leader knows of the others; empty on other roles.</param>
 /// <param name="Damage">Why the replica does not vote, or null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LineStatus(
+internal sealed record LineStatus(
     GroupId Group,
     GroupIncarnation Incarnation,
     ReplicaId Replica,
@@ -61,5 +59,4 @@ public sealed record LineStatus(
 
 /// <summary>What the leader knows of one peer.</summary>
 /// <param name="LagEntries">How many entries of the leader's log the peer is not known to hold.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerStatus(ReplicaId Replica, bool Connected, ReplicationMode Mode, LogIndex Match, ulong LagEntries);
+internal sealed record PeerStatus(ReplicaId Replica, bool Connected, ReplicationMode Mode, LogIndex Match, ulong LagEntries);

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -15,7 +15,7 @@ namespace ActorPhysics.Protocol.Line;
 /// A replica as its journal tells it: the fold of its history events. Everything here is durable, because the host made it so before it
 /// handed it over (what a restart reads may have been page cache that never reached the disk).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class RecoveredReplica
 {
     private readonly GroupConfiguration _founding;
@@ -40,10 +40,10 @@ public sealed class RecoveredReplica
 
     /// <summary>The previous run; <c>default</c> when this replica never ran.</summary>
     public ReplicaRun Run { get; private set; }
-    public HistoryLog Log { get; }
+    internal HistoryLog Log { get; }
 
     /// <summary>The newest state snapshot the journal knows of: the host opens it, or an older one, before the first step. Null: there is none.</summary>
-    public SnapshotDescription? Snapshot { get; private set; }
+    internal SnapshotDescription? Snapshot { get; private set; }
 
     /// <summary>The snapshot from which the host restored the state machine; null means the empty state.</summary>
     public VerifiedStateSnapshot? Restored { get; private set; }
@@ -52,7 +52,7 @@ public sealed class RecoveredReplica
 
     /// <summary>C as far as durable certificates prove it, never beyond the log's end.</summary>
     public LogIndex CommittedThrough { get; private set; }
-    public RecordNumber LastRecord { get; private set; }
+    internal RecordNumber LastRecord { get; private set; }
     public JournalDamage? Damage { get; private set; }
 
     /// <summary>As in the newest promise; zero in a damaged journal, which may have lost the withdrawal.</summary>
@@ -87,7 +87,7 @@ public sealed class RecoveredReplica
     /// <param name="first">The number of the first event; 1 unless older records were deleted.</param>
     /// <param name="lastRecord">The number of the newest record the journal ever numbered, which the next one follows.</param>
     /// <exception cref="InvariantViolationException">An undamaged journal contradicts itself.</exception>
-    public static RecoveredReplica Fold(
+    internal static RecoveredReplica Fold(
         GroupConfiguration founding,
         RecordNumber first,
         IEnumerable<HistoryEvent> events,
@@ -129,7 +129,7 @@ public sealed class RecoveredReplica
 
     /// <summary>The host restored the state machine from this snapshot, which may be older than the newest, as long as the log reaches it.</summary>
     /// <returns>False when the log does not continue from there; the state is then of no use.</returns>
-    public bool RestoreFrom(VerifiedStateSnapshot proof, SnapshotDescription snapshot)
+    internal bool RestoreFrom(VerifiedStateSnapshot proof, SnapshotDescription snapshot)
     {
         LogIndex at = snapshot.Position.Index;
         if (at < Log.Base.Index || (Log.EpochAt(at) is { } epoch && epoch != snapshot.Position.Epoch && at <= CommittedThrough))

@@ -1,7 +1,6 @@
-using System.ComponentModel;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Line.State;
 
 namespace ActorPhysics.Protocol.Outbox;
 
@@ -14,8 +13,7 @@ namespace ActorPhysics.Protocol.Outbox;
 /// an end is told only after the receiver said so; no attempt begins in a paused queue. Each destination has its own queue and policy, so only
 /// a shared ordering key makes one wait for another.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OutboxDispatcher
+internal sealed class OutboxDispatcher
 {
     /// <summary>What a receiver says is kept in the state, and travels in a command with up to <see cref="OutboxPolicy.MostEnds"/> others.</summary>
     private const int MostReasonCharacters = 200;

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
@@ -6,8 +6,7 @@ using ActorPhysics.Core.Time;
 namespace ActorPhysics.Protocol.Placement;
 
 /// <summary>What is known of a node. Closed: <see cref="NodeAlive"/>, <see cref="NodeAbsent"/>, <see cref="NodeDraining"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record NodeCondition
+internal abstract record NodeCondition
 {
     private protected NodeCondition()
     {
@@ -15,23 +14,20 @@ public abstract record NodeCondition
 }
 
 /// <summary>It serves, and may be given replicas.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeAlive : NodeCondition
+internal sealed record NodeAlive : NodeCondition
 {
     public static NodeAlive Instance { get; } = new();
 }
 
 /// <summary>Nobody has heard of it since; whether it comes back is not known.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeAbsent(LogTime Since) : NodeCondition
+internal sealed record NodeAbsent(LogTime Since) : NodeCondition
 {
     /// <summary>An operator wants it empty, so nobody waits for its return.</summary>
     internal bool IsDraining { get; init; }
 }
 
 /// <summary>It serves, and an operator wants it empty.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeDraining : NodeCondition
+internal sealed record NodeDraining : NodeCondition
 {
     public static NodeDraining Instance { get; } = new();
 }
@@ -40,14 +36,14 @@ public sealed record NodeDraining : NodeCondition
 /// A node as the planner sees it. Of two nodes, one of twice the <paramref name="Weight"/> is given twice the replicas; it is between 1 and
 /// <see cref="HighestWeight"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterNode(NodeId Node, FailureDomainId Zone, int Weight, NodeCondition Condition)
+internal sealed record ClusterNode(NodeId Node, FailureDomainId Zone, int Weight, NodeCondition Condition)
 {
     /// <summary>Keeps shares exact in 64 bits.</summary>
     public const int HighestWeight = 1_000_000;
 }
 
 /// <summary>A number of bytes. <c>default</c> is none.</summary>
+[Experimental("APINTERNAL")]
 public readonly record struct ByteSize(long Bytes)
 {
     public static ByteSize FromMebibytes(long mebibytes) => new(checked(mebibytes << 20));

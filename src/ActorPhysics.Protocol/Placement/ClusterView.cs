@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Placement;
@@ -8,8 +7,7 @@ namespace ActorPhysics.Protocol.Placement;
 /// A cluster at one moment: its nodes, its groups and the moves under way. What exists is consistent in itself. Immutable.
 /// </summary>
 /// <remarks>Invariant: nodes and groups ascend by id; members of a group live on different known nodes; a group has at most one move under way.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterView
+internal sealed class ClusterView
 {
     internal const int Nowhere = -1;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Placement;
@@ -12,8 +11,7 @@ namespace ActorPhysics.Protocol.Placement;
 /// of leaders; what is
 /// less urgent is not begun while a limit holds something more urgent back. See docs/design/space.md for what is guaranteed.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PlacementPlanner
+internal static class PlacementPlanner
 {
     /// <summary>The next moves.</summary>
     /// <param name="now">A reading of the clock that <see cref="NodeAbsent.Since"/> was read from.</param>

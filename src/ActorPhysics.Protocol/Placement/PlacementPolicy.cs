@@ -1,7 +1,7 @@
 namespace ActorPhysics.Protocol.Placement;
 
 /// <summary>What may be given up for a spread over failure domains.</summary>
-public enum ZoneRule
+internal enum ZoneRule
 {
     /// <summary>A group is spread as far as the nodes that are left allow; a lost zone's replicas are repaired in the others.</summary>
     Preferred,
@@ -24,7 +24,7 @@ public enum LeaderRule
 }
 
 /// <summary>What an operator wants of placement. The limits hold for all moves that are under way at one time, those of earlier plans included.</summary>
-public sealed record PlacementPolicy
+internal sealed record PlacementPolicy
 {
     /// <summary>A node that is absent for this long is given up: its replicas are made anew elsewhere.</summary>
     public TimeSpan RepairAfter { get; init; } = TimeSpan.FromMinutes(5);

@@ -57,7 +57,7 @@ internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
             && ReadCertificate.TryProve(evidence, configuration) is { } certificate)
         {
             receiver.Learn(evidence.Commit.Evidence);
-            roles.Applier.AwaitRead(ReadLevel.Strong, ready, certificate.ReadIndex, certificate);
+            roles.Applier.AwaitRead(LineReadLevel.Strong, ready, certificate.ReadIndex, certificate);
         }
         else
         {
@@ -118,7 +118,7 @@ internal sealed class ForwardedReads(ReplicaState state, IRoleSwitch roles)
         _next = [.. other._next];
     }
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_next);
         digest.Add(_asked.Count);

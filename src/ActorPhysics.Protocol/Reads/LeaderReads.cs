@@ -112,7 +112,7 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
         };
         if (ReadCertificate.TryProve(evidence, state.Configuration) is { } certificate)
         {
-            applier.AwaitRead(ReadLevel.Lease, requests, certificate.ReadIndex, certificate);
+            applier.AwaitRead(LineReadLevel.Lease, requests, certificate.ReadIndex, certificate);
         }
         else
         {
@@ -183,7 +183,7 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
 
         ReadCertificate certificate = ReadCertificate.TryProve(evidence, state.Configuration)
             ?? throw new Core.InvariantViolationException(Core.InvariantNames.ReadFreshness, $"round {waiting.Round} of {state.Epoch} was confirmed but proves no read");
-        applier.AwaitRead(ReadLevel.Strong, waiting.Requests, certificate.ReadIndex, certificate);
+        applier.AwaitRead(LineReadLevel.Strong, waiting.Requests, certificate.ReadIndex, certificate);
     }
 
     private ImmutableArray<Confirmation> Confirmations(ReadRound round)
@@ -218,7 +218,7 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
         return fork;
     }
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         TimeSpan lease = state.Options.LeaseDuration;
         digest.Add(Sent.Value);

@@ -48,7 +48,7 @@ internal sealed class RepairDesk(ReplicaState state, LeaderReads reads)
         return fork;
     }
 
-    public void DigestTo(StateDigest digest) =>
+    public void DigestTo(FingerprintBuilder digest) =>
         digest.AddUnordered(_waiting, static (each, waiting) =>
         {
             each.Add(waiting.Peer);

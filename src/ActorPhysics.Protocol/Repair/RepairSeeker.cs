@@ -63,7 +63,7 @@ internal sealed class RepairSeeker(ReplicaState state)
 
     public RepairSeeker Fork(ReplicaState forked) => new(forked) { _token = _token, _askedIn = _askedIn, _target = _target };
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_token.Value);
         digest.Add(_askedIn);

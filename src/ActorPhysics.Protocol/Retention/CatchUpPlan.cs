@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
@@ -6,8 +5,7 @@ using ActorPhysics.Protocol.Line.Records;
 namespace ActorPhysics.Protocol.Retention;
 
 /// <summary>How a replica that needs the log from some index on can catch up (seed §4.4).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class CatchUpPlan
+internal abstract class CatchUpPlan
 {
     private CatchUpPlan()
     {

@@ -224,7 +224,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
         _checkpoint = _checkpoint,
     };
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_appliedBytes);
         digest.Add(_appliedEntries);

@@ -93,7 +93,7 @@ internal sealed class SnapshotReceiver(ReplicaState state, Applier applier)
     public SnapshotReceiver Fork(ReplicaState forked, Applier forkedApplier) =>
         new(forked, forkedApplier) { _receiving = _receiving, _nextOffset = _nextOffset, _storing = _storing, _sender = _sender };
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_receiving);
         digest.Add(_nextOffset);

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Protocol.Sessions;
 
 /// <summary>What the session table decided about a command.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SessionDecision
+internal enum SessionDecision
 {
     /// <summary>No effect; <see cref="SessionAdmission.Status"/> says why.</summary>
     Refuse,
@@ -17,8 +14,7 @@ public enum SessionDecision
 }
 
 /// <summary>The table's answer; <see cref="Result"/> is valid until the table changes. <c>default</c> is a refusal without a reason.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct SessionAdmission
+internal readonly ref struct SessionAdmission
 {
     public SessionDecision Decision { get; init; }
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -11,8 +10,7 @@ namespace ActorPhysics.Protocol.Sessions;
 /// enters. A session keeps the first result of each sequence that its client has not declared completed, in a bounded window.
 /// <para>Sessions are ordered by their last use; that is also the order of their expiry.</para>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SessionTable
+internal sealed class SessionTable
 {
     private readonly Dictionary<SessionId, LinkedListNode<Session>> _byId = [];
     private readonly Dictionary<SessionNonce, SessionId> _byNonce = [];

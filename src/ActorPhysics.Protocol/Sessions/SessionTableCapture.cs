@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 
@@ -9,8 +8,7 @@ namespace ActorPhysics.Protocol.Sessions;
 /// A session table as it was at one moment; immutable, so any thread may write it. It is written as a header and one part per session, so
 /// that the writer needs memory for one session at a time. The bytes are a function of the table's state.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SessionTableCapture
+internal sealed class SessionTableCapture
 {
     private readonly SessionLimits _limits;
     private readonly LogTime _time;

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -14,8 +13,7 @@ namespace ActorPhysics.Protocol.Sessions;
 /// <para>What only groups that exchanged keys have stands at the end of the header and of a session, and is left out where there is none: the table of
 /// any other group is what it was in every earlier version.</para>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SessionTableFormat
+internal static class SessionTableFormat
 {
     private const byte Version = 1;
 

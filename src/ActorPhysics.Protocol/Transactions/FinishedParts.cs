@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -14,8 +13,7 @@ namespace ActorPhysics.Protocol.Transactions;
 /// <para>Invariant <c>TransactionAtomicity</c>: the first thing that a group notes of a part, prepared or aborted, stands until the home has decided, and a
 /// part ends once.</para>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TransactionTable
+internal sealed class TransactionTable
 {
     private readonly SortedDictionary<TransactionPartId, PreparedPart> _prepared = [];
     private readonly SortedDictionary<TransactionId, OpenDecision> _open = [];
@@ -213,6 +211,5 @@ public sealed class TransactionTable
 
 /// <summary>A transaction table as it was at one moment; immutable.</summary>
 /// <param name="Finished">How parts ended; their order is part of the state.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransactionTableCapture(
+internal sealed record TransactionTableCapture(
     ImmutableArray<PreparedPart> Prepared, ImmutableArray<OpenDecision> Open, IEnumerable<FinishedPart> Finished, ForgottenParts Forgotten, HandoffBar? Bar);

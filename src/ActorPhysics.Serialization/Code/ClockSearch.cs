@@ -2,8 +2,9 @@ using System.Diagnostics;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>Searches the application's code that a handler reaches for a clock. Code that cannot be followed counts as one.</summary>
 public sealed class ClockSearch

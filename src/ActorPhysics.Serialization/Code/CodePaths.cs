@@ -3,7 +3,7 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Text;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>
 /// Describes a method by the operations on each path through it. Debug and Release builds differ in temporary variables, jumps and the direction

@@ -2,8 +2,9 @@ using System.Globalization;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Text.RegularExpressions;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>An IL instruction without what the rest of the build decides: short forms, tokens and the numbers in generated names.</summary>
 internal sealed partial record CodeStep(Instruction Instruction, string Name, string Operand, MemberInfo? Member)

@@ -1,6 +1,8 @@
 using System.Reflection;
+using ActorPhysics.Serialization.Inspection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>What a method of a machine, with all that it calls, may do to fields. <see cref="FlowFrame"/> fills it in.</summary>
 internal sealed class FieldFlow(Type machine, FieldNumbers numbers)

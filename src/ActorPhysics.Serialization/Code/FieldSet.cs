@@ -1,7 +1,7 @@
 using System.Numerics;
 using System.Reflection;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>Fields by their number in a <see cref="FieldNumbers"/>. <c>default</c> is empty.</summary>
 internal readonly record struct FieldSet(BigInteger Bits)

@@ -2,8 +2,10 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text;
+using ActorPhysics.Serialization.Inspection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>
 /// One pass over the IL of one call, in the order of the code, which follows values from fields to fields and results. A value also depends on the conditions of the

@@ -2,8 +2,10 @@ using System.Collections;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Serialization.Inspection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>
 /// Finds out whether a second instance of a machine can be created, restored and captured beside the running one. Trying it would do the damage, so this reads

@@ -1,12 +1,14 @@
 using System.Reflection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>What is known of the code that inspection does not read: the base library's, Akka.NET's and ours.</summary>
 internal static class LibraryCalls
 {
     private static readonly string[] Namespaces = ["Microsoft.", "Akka.", "Newtonsoft.", "Google."];
-    private static readonly string[] OwnAssemblies = ["Core", "Protocol", "Serialization", "Wire", "Actors", "Entities.Machine", "Simulation"];
+    private static readonly string[] OwnAssemblies =
+        ["Core", "Protocol", "Serialization", "Wire", "Machines", "Nodes", "Entities.Server", "Simulation"];
     private static readonly string[] Diagnostics = ["Microsoft.Extensions.Logging.", "Akka.Event.", "System.Diagnostics.", "System.Console", "Serilog.", "NLog.", "Prometheus."];
 
     private static readonly string[] Mutators =

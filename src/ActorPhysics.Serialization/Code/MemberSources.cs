@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
+using ActorPhysics.Serialization.Upgrade;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>
 /// Finds the user's code that has a part in the value of one member when a state is read, and the members that this code reads in turn.

@@ -1,7 +1,8 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>Decodes the IL of users' methods. No other class reads their bytes.</summary>
 internal static class MethodCode

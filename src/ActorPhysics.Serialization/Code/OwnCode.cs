@@ -1,6 +1,7 @@
 using System.Reflection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Code;
 
 /// <summary>What the IL of a method tells, together with that of the methods of its own class that it uses.</summary>
 internal static class OwnCode

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Reflection.Emit;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>Compiles what a call does to every object of a state into one method for each class.</summary>
 internal static class FieldCode

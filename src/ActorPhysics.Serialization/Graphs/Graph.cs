@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>
 /// Copies, compares, reads and writes the values of a type that is only data. A <em>kept</em> value is one that no user code has seen and nobody

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>Builds the <see cref="Graph{T}"/> of a state's type, if copying its values is the same as storing and loading them.</summary>
 internal sealed class GraphCompiler(StoredTypes types)

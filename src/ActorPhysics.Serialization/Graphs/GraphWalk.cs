@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>One pass over a state. It notes the objects for which it would matter that they occur twice.</summary>
 public sealed class GraphWalk(int expectedObjects = 0)

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using ActorPhysics.Serialization.Stored;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>A dictionary with the default comparer. A kept one has no free slots, so a copy goes on in the order that a loaded one would.</summary>
 internal sealed class DictionaryGraph<TKey, TValue>(ScalarGraph<TKey> keys, Graph<TValue> values) : Graph<Dictionary<TKey, TValue>?>

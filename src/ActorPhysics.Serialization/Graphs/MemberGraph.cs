@@ -1,8 +1,9 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Text.Json;
+using ActorPhysics.Serialization.Stored;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>One field of an <see cref="ObjectGraph{T}"/>.</summary>
 internal abstract class MemberGraph<TOwner>

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 internal sealed class NullableGraph<T>(Graph<T> inner) : Graph<T?>
     where T : struct

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Stored;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>The part of an <see cref="ObjectGraph{T}"/> that is set after its creation, because a type may contain itself.</summary>
 internal interface IObjectGraph

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>A collection whose items lie side by side.</summary>
 internal abstract class SequenceGraph<TSequence, TItem>(Graph<TItem> items) : Graph<TSequence>

@@ -1,9 +1,11 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 using Google.Protobuf;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>
 /// The quick way with states that are only data: it copies and compares objects where the general way decodes and encodes them. A sample of its

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>
 /// Finds the fields that hot reload appends to a module's metadata. Edited code runs at once, while reflection shows the old members for up to

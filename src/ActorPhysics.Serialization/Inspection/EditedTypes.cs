@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Reflection;
 using System.Reflection.Metadata;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 
-[assembly: MetadataUpdateHandler(typeof(EditedTypes))]
+[assembly: MetadataUpdateHandler(typeof(ActorPhysics.Serialization.Inspection.EditedTypes))]
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>Notices when hot reload changes a type that was described once and for all, whose new members would not be stored. Thread-safe.</summary>
 public sealed class EditedTypes

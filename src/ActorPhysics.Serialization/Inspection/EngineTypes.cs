@@ -1,6 +1,7 @@
 using System.Reflection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>A state machine that stands for an object of the user's.</summary>
 public interface IWrapper
@@ -20,7 +21,8 @@ public interface IRevised
 internal static class EngineTypes
 {
     public static bool IsOfEngine(Assembly assembly) =>
-        assembly.GetName().Name is "ActorPhysics.Actors" or "ActorPhysics.Wire" or "ActorPhysics.Serialization";
+        assembly.GetName().Name
+            is "ActorPhysics.Machines" or "ActorPhysics.Nodes" or "ActorPhysics.Wire" or "ActorPhysics.Serialization";
 
     public static bool Is(Type? type, string name) => type is { Namespace: "ActorPhysics.Actors.StateMachines" } && type.Name == name;
 
@@ -35,5 +37,5 @@ internal static class EngineTypes
 
     public static bool IsMarkedNotState(MemberInfo member) => NotState is not null && member.IsDefined(NotState);
 
-    private static Type? NotState { get; } = Type.GetType("ActorPhysics.Actors.StateMachines.NotStateAttribute, ActorPhysics.Actors");
+    private static Type? NotState { get; } = Type.GetType("ActorPhysics.Actors.StateMachines.NotStateAttribute, ActorPhysics.Machines");
 }

@@ -3,8 +3,10 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>How to get from an object of a state to those that it holds. Of libraries, only collections and tuples are entered.</summary>
 internal sealed class FieldGraph

@@ -1,6 +1,7 @@
 using System.Reflection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>Hashes of the fields of one machine that a snapshot might lose, at one moment. They stay comparable after the machine has changed.</summary>
 public sealed class FieldSample

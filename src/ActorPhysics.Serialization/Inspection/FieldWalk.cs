@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Text;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>Hashes what a value holds, up to a number of objects. Hashes are valid within one process, and ignore the order of sets and dictionaries.</summary>
 internal sealed class FieldWalk(int maxObjects)

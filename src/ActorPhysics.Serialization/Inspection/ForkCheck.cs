@@ -1,7 +1,8 @@
 using System.Numerics;
 using System.Reflection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>Checks each fork of one definition's machines before anything is applied to it. After one bad fork none is trusted.</summary>
 public sealed class ForkCheck

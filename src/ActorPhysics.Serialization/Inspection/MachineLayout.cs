@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>What the fields of a user's machine class are for, judged from its code. See docs/design/state-checks.md.</summary>
 internal sealed class MachineLayout

@@ -1,7 +1,8 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Inspection;
 
 /// <summary>
 /// Hashes the stored fields of one machine before and after its queries. Each query earns credit and each deep hash spends it, which bounds their share of the time.

@@ -8,7 +8,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>Takes one of the base library's collections apart and builds it again with the same order and comparer.</summary>
 internal abstract class CollectionKind

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>Names the comparers that can be stored, and infers those that were not. Null stands for the key type's default comparer.</summary>
 internal static class Comparers

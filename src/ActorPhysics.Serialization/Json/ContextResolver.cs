@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>A user's generated JSON metadata under the options of <see cref="PayloadOptions"/>. It writes and reads what reflection does.</summary>
 public sealed class ContextResolver : IJsonTypeInfoResolver

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>What the converters share while one document is written or read. The serializer passes no state, so it is kept per thread.</summary>
 internal sealed class DocumentContext : IDisposable

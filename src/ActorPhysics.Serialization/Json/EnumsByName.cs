@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>Writes enums by name, so that a value which is inserted or moved does not change what a stored one means.</summary>
 public sealed class EnumsByName : JsonConverterFactory

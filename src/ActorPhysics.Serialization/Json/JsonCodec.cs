@@ -5,8 +5,9 @@ using System.Runtime.ExceptionServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Json.Members;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>Writes and reads the payloads of state machines. Users know it as <c>JsonCommandCodec</c>.</summary>
 public sealed class JsonCodec<TValue>

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>
 /// Converts between two spellings of one JSON document. The <i>escaped</i> one is that of System.Text.Json, in which <c>&lt;</c> or a Russian letter

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>How a JSON document is to be read. The numbers are stored.</summary>
 public enum JsonForm

@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>Hands the types that have <see cref="LibraryOptions"/> to those. See docs/design/stored-form.md.</summary>
 public sealed class LibraryConverters : JsonConverterFactory

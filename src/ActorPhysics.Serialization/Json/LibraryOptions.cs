@@ -3,8 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Entities;
+using ActorPhysics.Serialization.Json.Members;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>Finds the options that the loaded assemblies name with <see cref="StoredWithOptionsAttribute"/>. Thread-safe.</summary>
 internal static class LibraryOptions

@@ -5,7 +5,7 @@ using System.Reflection;
 using System.Text.Json;
 using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>A collection under Native AOT, which cannot instantiate generic code at run time. Only maps with a comparer can be built.</summary>
 internal sealed class NativeCollectionKind : CollectionKind

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>JSON does not say whether a <see cref="JsonObject"/> finds its members in any letter case.</summary>
 internal static class NodeCase

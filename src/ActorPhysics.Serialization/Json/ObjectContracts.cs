@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>Changes the serializer's contract of a class or struct for the forms that are not plain.</summary>
 internal static class ObjectContracts

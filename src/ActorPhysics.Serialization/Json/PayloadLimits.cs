@@ -1,4 +1,4 @@
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 public static class PayloadLimits
 {

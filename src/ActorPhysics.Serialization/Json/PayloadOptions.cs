@@ -4,7 +4,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>The serializer's options for payloads and states. Users know them as <c>JsonPayload</c>.</summary>
 public static class PayloadOptions

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Upgrade;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>How a value is written and checked.</summary>
 internal sealed record JsonRules(ValueRole Role)

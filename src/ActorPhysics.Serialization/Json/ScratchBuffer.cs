@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>The buffer in which this thread writes one document. A converter that writes another meanwhile gets its own.</summary>
 internal sealed class ScratchBuffer : IBufferWriter<byte>, IDisposable

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 /// <summary>A buffer that grows without copying and may exceed the 2 GiB of an array.</summary>
 public sealed class SegmentedBuffer : IBufferWriter<byte>

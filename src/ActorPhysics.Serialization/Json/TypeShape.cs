@@ -3,8 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Serialization.Inspection;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json;
 
 internal enum ShapeKind
 {

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Snapshots;
 
 /// <summary>What the captures of one kind of machine have shown of its types. Thread-safe after the initial state.</summary>
 public sealed class CapturedTypes

@@ -1,4 +1,6 @@
-namespace ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+
+namespace ActorPhysics.Serialization.Snapshots;
 
 /// <summary>Passes the context that a machine was registered with to the static methods of <c>StateCapture</c>, on one thread.</summary>
 public readonly struct JsonContextScope : IDisposable

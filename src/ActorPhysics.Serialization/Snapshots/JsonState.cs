@@ -1,8 +1,12 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Inspection;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
+using ActorPhysics.Serialization.Upgrade;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Snapshots;
 
 /// <summary>A state as JSON.</summary>
 public sealed class JsonState

@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Snapshots;
 
 /// <summary>
 /// Says that a snapshot must be read whole, and which of its members were computed properties. It follows the bytes of the configuration, which releases

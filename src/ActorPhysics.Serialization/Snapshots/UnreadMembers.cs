@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.IO.Hashing;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Snapshots;
 
 /// <summary>
 /// Collects what a machine's Restore or Absorb did not read of its JSON, and decides whether that is a loss. See docs/engine/evolving-a-machine.md.

@@ -3,8 +3,9 @@ using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>The stored names of a collection's comparer and, behind an interface, of its class. Each is null if a reader assumes it.</summary>
 internal readonly record struct CollectionRules(string? Comparer, string? Class);

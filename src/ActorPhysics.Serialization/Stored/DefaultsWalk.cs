@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Json.Members;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Puts back the members that a request's <see cref="DefaultsNote"/> holds. A prefix lets a build skip those that it lacks.</summary>
 internal sealed class DefaultsWalk(ReadOnlySequence<byte> document) : MemberWalk(document)

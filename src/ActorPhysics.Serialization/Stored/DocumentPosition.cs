@@ -1,4 +1,6 @@
-namespace ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Where the writing or reading of one document is. After an exception it still names the member at fault.</summary>
 internal abstract class DocumentPosition(JsonRole role)

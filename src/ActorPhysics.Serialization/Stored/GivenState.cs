@@ -1,7 +1,8 @@
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
 using Google.Protobuf;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Turns the JSON of a repair into this build's stored form, and refuses it if that would not say the same.</summary>
 public sealed class GivenState(StoredCodec codec, int? form)

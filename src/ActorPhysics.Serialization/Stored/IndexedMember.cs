@@ -2,8 +2,11 @@ using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Upgrade;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>How one member of a state is stored, and which code has a part in its value.</summary>
 public abstract class IndexedMember

@@ -1,7 +1,9 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Creates the instance whose fields are then set. It runs a constructor where it can, for the initial values of absent members.</summary>
 internal sealed class InstanceFactory

@@ -1,9 +1,10 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
 using Google.Protobuf;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>A stored state that may be changed and stored again. Members that this build does not know are kept.</summary>
 public readonly struct LoadedState

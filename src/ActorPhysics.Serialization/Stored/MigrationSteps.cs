@@ -4,8 +4,9 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using ActorPhysics.Entities;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>The methods of a type, its base classes and its interfaces that have <see cref="MigrationStepAttribute"/>.</summary>
 internal sealed class MigrationSteps

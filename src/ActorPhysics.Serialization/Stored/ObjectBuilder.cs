@@ -2,8 +2,11 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Upgrade;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>
 /// Collects the values of one stored object, and makes its instance. The constructor and the setters run first, because they may prepare what is not

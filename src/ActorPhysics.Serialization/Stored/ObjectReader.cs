@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Finds the property for each member of one stored object. <see cref="ObjectBuilder"/> makes the instance.</summary>
 /// <param name="discriminator">The member that has named the subtype; null if the type has no subtypes.</param>

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>
 /// A tab after the last top-level member that the writer of a state knew. What follows it was kept from an earlier writer, and may be stale.

@@ -1,6 +1,7 @@
 using System.Reflection;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>An object that its owner's constructor has made, and the one that it made for another instance, if that is known.</summary>
 internal sealed record OwnedObject(object Instance, object? Twin);

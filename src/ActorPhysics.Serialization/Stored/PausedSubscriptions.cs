@@ -1,7 +1,8 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Takes a constructor's subscribers off the objects that are being filled, because loading is no change that they should hear of.</summary>
 internal sealed class PausedSubscriptions

@@ -1,6 +1,8 @@
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Upgrade;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>A member that a document holds and this build does not know.</summary>
 /// <param name="Owner">The name of the type that lacks it.</param>

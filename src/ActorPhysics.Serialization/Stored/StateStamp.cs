@@ -1,4 +1,6 @@
-namespace ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>
 /// Says under which indexes and migration steps an entity's state was written. It is white space, so a build that does not know stamps drops it

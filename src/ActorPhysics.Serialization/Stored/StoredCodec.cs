@@ -1,7 +1,10 @@
 using System.Buffers;
+using ActorPhysics.Serialization.Graphs;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
 using Google.Protobuf;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 public enum JsonRole
 {

@@ -1,8 +1,10 @@
 using System.Collections;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>One of the base library's collections, in the notation of <see cref="CollectionConverter{TCollection,TKey}"/>.</summary>
 internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) : StoredType

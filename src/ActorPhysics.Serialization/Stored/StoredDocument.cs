@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
 using Google.Protobuf;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>
 /// A value as it was written. A member without a setter may hold what cannot be stored, such as a reference to its parent. It is left out, and

@@ -1,7 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>A class or struct, stored as all its data. <see cref="ObjectReader"/> reads it.</summary>
 internal sealed class StoredObject : StoredType
@@ -19,7 +21,7 @@ internal sealed class StoredObject : StoredType
         Layout = layout;
         Steps = MigrationSteps.Of(Shape.Type);
         ExtensionData = Info.Properties.FirstOrDefault(each => each.IsExtensionData);
-        IEnumerable<Member> read = layout.Members.Where(each => each is { IsRead: true, Declaration: not null });
+        IEnumerable<JsonMember> read = layout.Members.Where(each => each is { IsRead: true, Declaration: not null });
         StoredProperty[] all = [.. read.Select(each => new StoredProperty(types, layout, each))];
         Properties = Array.FindAll(all, each => !IsRedundant(each, all));
         _written = Array.FindAll(Properties, each => each.IsWritten);

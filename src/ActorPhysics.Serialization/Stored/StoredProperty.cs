@@ -6,9 +6,12 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Entities;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
 using ActorPhysics.Wire.Machines;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>A member of a stored object: a field, a property with a backing field, or a property with a getter and a setter of its own.</summary>
 internal sealed class StoredProperty
@@ -20,7 +23,7 @@ internal sealed class StoredProperty
     // The compiler's field behind a getter that computes, as in `get => field ?? Name`.
     private readonly FieldInfo? _maskedField;
 
-    public StoredProperty(StoredTypes types, Layout owner, Member member)
+    public StoredProperty(StoredTypes types, Layout owner, JsonMember member)
     {
         Member = member;
         _value = new(() => types.Of(member, owner));
@@ -51,7 +54,7 @@ internal sealed class StoredProperty
         FormerNames = [.. member.FormerNames, .. IsSettable ? [] : NamesOnNamesake()];
     }
 
-    public Member Member { get; }
+    public JsonMember Member { get; }
 
     /// <summary>The name that is written.</summary>
     public string Name => Member.WrittenName;

@@ -3,8 +3,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>A single value that System.Text.Json knows, such as a number, a string, an enum or a date.</summary>
 internal sealed class StoredScalar<T>(StoredTypes types) : StoredType

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Writes and reads the values of one type in the stored form. Thread-safe. See docs/design/stored-form.md.</summary>
 internal abstract class StoredType

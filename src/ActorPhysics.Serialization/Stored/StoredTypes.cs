@@ -2,8 +2,11 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Json.Members;
+using ActorPhysics.Serialization.Upgrade;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>Chooses how each type is stored. The choice never depends on a value. Thread-safe.</summary>
 internal sealed class StoredTypes(JsonSerializerOptions options)
@@ -25,13 +28,13 @@ internal sealed class StoredTypes(JsonSerializerOptions options)
     public StoredType Of(Type type) => _known.GetOrAdd(type, static (type, self) => self.Describe(type), this);
 
     /// <summary>As <see cref="Of(Type)"/>, under the attributes of a member and its owner.</summary>
-    public StoredType Of(Member member, Layout owner) =>
+    public StoredType Of(JsonMember member, Layout owner) =>
         member.Contract.CustomConverter is { } converter ? WithConverter(member.Type, converter) : Of(member.Type, NumbersOf(member, owner));
 
     public StoredType Of(Type type, JsonNumberHandling? numbers) =>
         numbers is not null && HoldsNumbers(Contract.ShapeOf(type)) ? new StoredBySerializer(this, type, numbers.Value) : Of(type);
 
-    public static JsonNumberHandling? NumbersOf(Member member, Layout owner) =>
+    public static JsonNumberHandling? NumbersOf(JsonMember member, Layout owner) =>
         member.Declaration!.GetCustomAttribute<JsonNumberHandlingAttribute>()?.Handling ?? owner.Info!.NumberHandling;
 
     private static bool HoldsNumbers(TypeShape shape)

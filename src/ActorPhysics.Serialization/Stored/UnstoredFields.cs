@@ -3,8 +3,10 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Text;
 using System.Text.Json.Serialization;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>The private fields of a state that are not stored although they look like data, and have no attribute that says so.</summary>
 internal sealed class UnstoredFields

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Stored;
 
 /// <summary>One pass that writes a document.</summary>
 /// <param name="shared">The numbers of the objects that occur more than once, as an earlier pass found them.</param>

@@ -2,8 +2,11 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text;
+using ActorPhysics.Serialization.Code;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Upgrade;
 
 /// <summary>
 /// Describes the code behind an indexed member as release 0.4.0 does, so that its stamps are understood and it understands ours. It cannot change.

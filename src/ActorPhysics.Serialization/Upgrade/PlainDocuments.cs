@@ -1,7 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Stored;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Upgrade;
 
 /// <summary>
 /// Release 0.3.0 wrote no fields while the members without a setter had their initial values. That JSON may show only part of such a value: a tuple

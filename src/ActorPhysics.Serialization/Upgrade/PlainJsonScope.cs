@@ -1,4 +1,4 @@
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Upgrade;
 
 /// <summary>While it lasts, this thread writes plain, unchecked JSON, as release 0.1.0 did.</summary>
 public readonly struct PlainJsonScope : IDisposable

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Serialization.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Upgrade;
 
 /// <summary>
 /// Release 0.1.0 wrote properties without a public setter into its snapshots and did not read them back. This recovers them, but only where the recovered state

@@ -1,5 +1,5 @@
 using ActorPhysics.Checking.Diagnosis;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Commands;

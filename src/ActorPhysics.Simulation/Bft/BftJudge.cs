@@ -1,11 +1,11 @@
 using System.Globalization;
-using ActorPhysics.Actors.Bft;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Nodes.Replicas.Bft;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.Bft;
@@ -115,7 +115,7 @@ internal sealed class BftJudge(BftGroup founding, BftSite[] sites, int faulty, E
     {
         Messages++;
         _hash.Add(events.Now.Microseconds + bytes);
-        Vote? own = site.IsFaulty ? null : message switch
+        BftVote? own = site.IsFaulty ? null : message switch
         {
             BftMessage.Proposal proposal => proposal.Vote,
             BftMessage.ViewChange change => change.Report.Vote,
@@ -197,7 +197,7 @@ internal sealed class BftJudge(BftGroup founding, BftSite[] sites, int faulty, E
         }
     }
 
-    private bool IsSignedByAuthor(Vote vote) => sites
+    private bool IsSignedByAuthor(BftVote vote) => sites
         .Where(site => site.Node == vote.Author)
         .SelectMany(site => site.Keys)
         .Any(key => Group.Sign(vote.Statement, vote.Author, SimulatedKeys.SignerOf(key)).Signature.Span.SequenceEqual(vote.Signature.Span));

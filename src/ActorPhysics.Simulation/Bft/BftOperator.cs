@@ -1,6 +1,6 @@
 using System.Globalization;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Wire.Bft;
 
@@ -39,7 +39,7 @@ internal sealed class BftOperator(BftRun run, BftSite site)
             _isReplacing = true;
             string key = (++_newKey).ToString(CultureInfo.InvariantCulture);
             Statement approval = Group.ApprovalOf(site.Node, key);
-            IEnumerable<Vote> approvals = run.Sites.Take(Group.Members.Length).Where(other => other != site).Take(Group.QuorumSize)
+            IEnumerable<BftVote> approvals = run.Sites.Take(Group.Members.Length).Where(other => other != site).Take(Group.QuorumSize)
                 .Select(other => Group.Sign(approval, other.Node, SimulatedKeys.SignerOf(other.Key)));
             Submit(new KeyChange((ulong)Group.ChangeCount + 1, site.Node, key, [.. approvals.Select(vote => (vote.Author, vote.Signature))]));
         }

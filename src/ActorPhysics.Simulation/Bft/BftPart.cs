@@ -1,9 +1,9 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;

@@ -1,9 +1,8 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
@@ -18,8 +17,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Bft;
 
 /// <summary>One seed of a Byzantine group on shipped nodes, with faulty members, crashes and partitions. Then the network heals, and every client must be served while the lies go on.</summary>
-[Experimental("APINTERNAL")]
-public sealed class BftRun
+internal sealed class BftRun
 {
     internal static readonly TimeSpan ClockSpread = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(4);

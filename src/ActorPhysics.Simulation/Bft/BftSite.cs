@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.Bft;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Bft;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Nodes.Bft;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Bft;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Storage;
 

@@ -1,9 +1,10 @@
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Bft;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;

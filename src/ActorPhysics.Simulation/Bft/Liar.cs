@@ -1,11 +1,13 @@
 using System.Buffers;
-using ActorPhysics.Actors.Bft;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Bft;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines;
+using ActorPhysics.Nodes.Replicas.StateMachines.BuiltIn;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Wire.Bft;
@@ -45,7 +47,7 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
 
     private SeededRandom Random => run.Random;
 
-    private MemberState State => site.Driver!.Replica.State;
+    private BftMemberState State => site.Driver!.Replica.State;
 
     /// <summary>Whatever its peers show it of its own key.</summary>
     public void KeepVoting()
@@ -80,8 +82,8 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
         }
 
         SignedReply honest = BftCodec.DecodeReply(encoded)!;
-        Vote vote = Sign(SignedReply.StatementOf(request.Digest, [], honest.Commit));
-        Vote[] votes = Random.OneIn(2) ? [vote, vote, vote with { Author = Random.Pick(run.Group.Members) }] : [honest.Vote];
+        BftVote vote = Sign(SignedReply.StatementOf(request.Digest, [], honest.Commit));
+        BftVote[] votes = Random.OneIn(2) ? [vote, vote, vote with { Author = Random.Pick(run.Group.Members) }] : [honest.Vote];
         byte[][] replies = [.. votes.Select(each => BftCodec.Encode(honest with { Vote = each, Results = default })), _lastReply ?? []];
         _lastReply = encoded;
         return replies;
@@ -133,7 +135,7 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
 
     private ulong Extreme() => Random.Pick([0UL, ulong.MaxValue, Random.NextBits(), State.Next + (ulong)Random.Below(100)]);
 
-    private Vote Sign(Statement statement) => run.Group.Sign(statement, site.Node, _key);
+    private BftVote Sign(Statement statement) => run.Group.Sign(statement, site.Node, _key);
 
     private BftMessage[] Alter(BftMessage message) => message switch
     {
@@ -176,13 +178,14 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
     {
         const string Key = "9999";
         NodeId victim = Random.Pick(run.Group.Members);
-        Vote[] approvals = Random.Pick(FalseQuorums(State.Group.ApprovalOf(victim, Key)));
+        BftVote[] approvals = Random.Pick(FalseQuorums(State.Group.ApprovalOf(victim, Key)));
         return new KeyChange((ulong)State.Group.ChangeCount + 1, victim, Key, [.. approvals.Select(vote => (vote.Author, vote.Signature))]);
     }
 
-    private Vote[] InAllNames(Statement statement) => [.. run.Group.Members.Select(member => Sign(statement) with { Author = member })];
+    private BftVote[] InAllNames(Statement statement) => [.. run.Group.Members.Select(member => Sign(statement) with { Author = member })];
 
-    private Vote[][] FalseQuorums(Statement statement) => [InAllNames(statement), [.. run.Group.Members.Select(_ => Sign(statement))], [Sign(statement)]];
+    private BftVote[][] FalseQuorums(Statement statement) =>
+        [InAllNames(statement), [.. run.Group.Members.Select(_ => Sign(statement))], [Sign(statement)]];
 
     private QuorumCertificate FalseCertificate(Statement statement) => new(statement, Random.Pick(FalseQuorums(statement)));
 

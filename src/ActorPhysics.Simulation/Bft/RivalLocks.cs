@@ -1,5 +1,5 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Simulation.Randomness;
 
 namespace ActorPhysics.Simulation.Bft;

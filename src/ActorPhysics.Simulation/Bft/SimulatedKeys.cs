@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.IO.Hashing;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Bft;
 
 namespace ActorPhysics.Simulation.Bft;
 

@@ -101,7 +101,7 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
         CrdtUpdate? update = isRead ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
         CrdtQuery? query = update is not null ? null : register is null ? _workload.DrawQuery() : new CrdtQuery($"r{register}");
         int replicas = update is null ? 0 : IsTroubled && random.OneIn(6) ? random.Between(2, 3) : 1;
-        (TransactionOutcome outcome, CrdtValue? read) = (TransactionOutcome.Committed, null);
+        (ObservedOutcome outcome, CrdtValue? read) = (ObservedOutcome.Committed, null);
         Pending++;
         try
         {
@@ -121,26 +121,26 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
         }
         catch (RequestException failure)
         {
-            outcome = failure.MayHaveTakenEffect ? TransactionOutcome.Unknown : TransactionOutcome.Aborted;
+            outcome = failure.MayHaveTakenEffect ? ObservedOutcome.Unknown : ObservedOutcome.Aborted;
             network.Trace?.Note($"causal call {begun}: {failure.Message}");
         }
 
         Pending--;
-        _wasUpdated = update is not null && outcome == TransactionOutcome.Committed;
-        _refusalsInRow = outcome == TransactionOutcome.Aborted ? _refusalsInRow + 1 : 0;
-        _ = outcome == TransactionOutcome.Committed ? Ok++ : outcome == TransactionOutcome.Aborted ? Failed++ : Unknown++;
+        _wasUpdated = update is not null && outcome == ObservedOutcome.Committed;
+        _refusalsInRow = outcome == ObservedOutcome.Aborted ? _refusalsInRow + 1 : 0;
+        _ = outcome == ObservedOutcome.Committed ? Ok++ : outcome == ObservedOutcome.Aborted ? Failed++ : Unknown++;
         if (register is { } key && (update is not null || read is not null))
         {
             Record(number, begun, key, read, outcome);
         }
 
         // What a session has seen may be lost for good, so it does not wait for ever.
-        bool ends = outcome == TransactionOutcome.Unknown || (outcome == TransactionOutcome.Aborted && (!IsTroubled || random.OneIn(3)));
+        bool ends = outcome == ObservedOutcome.Unknown || (outcome == ObservedOutcome.Aborted && (!IsTroubled || random.OneIn(3)));
         Continue(process, ends ? ++_sessions : number, ends ? new CausalSession() : session);
     }
 
     /// <param name="read">Null for a write, whose value is <paramref name="begun"/>.</param>
-    private void Record(int session, int begun, int key, CrdtValue? read, TransactionOutcome outcome)
+    private void Record(int session, int begun, int key, CrdtValue? read, ObservedOutcome outcome)
     {
         _history.Begin(session, begun, begun);
         if (read is null)

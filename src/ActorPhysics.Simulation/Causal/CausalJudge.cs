@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Causal;
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.Causal;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Nodes.Replicas.Causal;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.World;

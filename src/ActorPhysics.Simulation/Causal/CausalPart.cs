@@ -1,7 +1,7 @@
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Plans;

@@ -1,5 +1,5 @@
-using System.ComponentModel;
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
@@ -20,8 +20,7 @@ namespace ActorPhysics.Simulation.Causal;
 /// One seed of a causal space on shipped nodes under faults, then healed. The shipped rules of the config group decide the members, without consensus, so
 /// that any disk may be lost at any time. Nodes learn of each decision late.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CausalRun
+internal sealed class CausalRun
 {
     private const string Name = CausalClients.SpaceName;
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(5);

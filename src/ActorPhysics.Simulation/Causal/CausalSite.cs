@@ -1,9 +1,10 @@
-using ActorPhysics.Actors.Causal;
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Causal;
+using ActorPhysics.Nodes.Causal;
+using ActorPhysics.Nodes.Replicas.Causal;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Causal;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Wire.Causal;

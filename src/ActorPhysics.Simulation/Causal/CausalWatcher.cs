@@ -1,10 +1,12 @@
 using System.Text;
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Causal;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Causal;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Protocol.Causal;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Clients;

@@ -15,7 +15,7 @@ public sealed class ClientHistory
     public IReadOnlyList<OperationRecord> Operations => _operations;
 
     /// <summary>The committed entries from index 1 on, as far as any replica knew.</summary>
-    public IReadOnlyList<LogEntry> Trunk { get; }
+    internal IReadOnlyList<LogEntry> Trunk { get; }
 
     /// <summary>Commands by every session and sequence under which they were sent. One that certainly had no effect may be sent again under another.</summary>
     internal Dictionary<(SessionId Session, CommandSequence Sequence), OperationRecord> Commands { get; } = [];

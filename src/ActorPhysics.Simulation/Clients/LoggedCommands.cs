@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;

@@ -7,7 +7,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Clients;
 
 /// <summary>How an operation ended for its client.</summary>
-public enum OperationOutcome
+public enum RecordedOutcome
 {
     /// <summary>Not yet.</summary>
     Pending,
@@ -41,16 +41,16 @@ public sealed class OperationRecord
 
     /// <summary>The logical process in the sense of a history: a client that left an operation unknown goes on as another one.</summary>
     public int Process { get; }
-    public DrawnOperation Drawn { get; }
+    internal DrawnOperation Drawn { get; }
 
     /// <summary>What was asked for; a client whom no lease can serve asks for a strong read instead.</summary>
     public ConsistencyLevel Level { get; internal set; }
     public WorldTime Invoked { get; }
     public WorldTime Completed { get; internal set; } = WorldTime.Never;
-    public OperationOutcome Outcome { get; internal set; }
+    public RecordedOutcome Outcome { get; internal set; }
 
     /// <summary>Names the command in the log; <c>default</c> for queries.</summary>
-    public SessionId Session { get; internal set; }
+    internal SessionId Session { get; set; }
     public CommandSequence Sequence { get; internal set; }
     public CommandStatus Status { get; internal set; }
     public byte[] Result { get; internal set; } = [];

@@ -77,7 +77,7 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
         }
         catch (RequestException failure)
         {
-            (operation.Outcome, operation.Completed) = (failure.MayHaveTakenEffect ? OperationOutcome.Unknown : OperationOutcome.Fail, Events.Now);
+            (operation.Outcome, operation.Completed) = (failure.MayHaveTakenEffect ? RecordedOutcome.Unknown : RecordedOutcome.Fail, Events.Now);
             operation.Status = failure is SessionExpiredException ? CommandStatus.SessionExpired : default;
             _unknown += failure.MayHaveTakenEffect ? 1 : 0;
             world.Clients.Trace?.Note($"{operation}: {failure.Message}");
@@ -125,7 +125,8 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
     {
         GroupId group = reply.Frontier.Group;
         Observatory observatory = world.Observatories.First(each => each.Key == group).Value;
-        (operation.Outcome, operation.Completed, operation.Status, operation.Result) = (OperationOutcome.Ok, Events.Now, status, reply.Result.ToArray());
+        (operation.Outcome, operation.Completed, operation.Status, operation.Result) =
+            (RecordedOutcome.Ok, Events.Now, status, reply.Result.ToArray());
         (operation.Place, operation.Frontier, operation.TrunkAtCompletion) = (new CommandPlace(reply.Coordinate, reply.Ordinal), reply.Frontier, observatory.Trunk.End.Index);
         (operation.KnownBefore, operation.LedBefore) = before.GetValueOrDefault(group);
         SessionsShared += _isSessionForeign ? 1 : 0;

@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Machines;
 
 namespace ActorPhysics.Simulation.Effects;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Monitors;

@@ -1,6 +1,7 @@
-using ActorPhysics.Actors.Causal;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.Crdts;
+using ActorPhysics.Nodes.Replicas.Causal;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Escrow;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
@@ -17,8 +17,7 @@ namespace ActorPhysics.Simulation.Escrow;
 /// Runs the escrow ledger and its holders while messages are lost, repeated and reordered, and holders are cut off, crash, lose their disks or parts
 /// of them, or return from old copies. Consensus and causal delivery are modelled here; other simulations check them.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EscrowRun
+internal sealed class EscrowRun
 {
     private const int Steps = 600;
     private const int Batch = 8;

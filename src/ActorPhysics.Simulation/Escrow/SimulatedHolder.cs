@@ -1,8 +1,9 @@
-using ActorPhysics.Actors.Causal;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Causal;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Core.Crdts;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Causal;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
 using ActorPhysics.Simulation.Randomness;

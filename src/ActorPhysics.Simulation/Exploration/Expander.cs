@@ -87,7 +87,7 @@ internal sealed class Expander(ExplorationScope scope, StateLayout layout, Local
 
             former = number;
             var local = new LocalAction(LocalActionKind.Deliver, number);
-            Outcome outcome = search.OutcomeOf(replica, local);
+            ActionOutcome outcome = search.OutcomeOf(replica, local);
             Follow(state, index, new SearchAction(place, local, number, MessageFate.Arrives), outcome, slot, budgets, sink);
             Die(state, index, place, replica, local, budgets, sink, number, slot);
             if (budgets.Duplicates < scope.Duplicates)
@@ -161,7 +161,7 @@ internal sealed class Expander(ExplorationScope scope, StateLayout layout, Local
         for (int surviving = 0; surviving < MostRecordsOfAStep; surviving++)
         {
             LocalAction death = action with { Surviving = surviving };
-            Outcome outcome = search.OutcomeOf(replica, death);
+            ActionOutcome outcome = search.OutcomeOf(replica, death);
             if (outcome is { Next: null, Violation: null })
             {
                 return;
@@ -195,7 +195,8 @@ internal sealed class Expander(ExplorationScope scope, StateLayout layout, Local
     }
 
     /// <summary>Puts the group's next state together: one replica's outcome, and everybody else as they were.</summary>
-    private void Follow(ReadOnlySpan<int> state, int index, in SearchAction action, Outcome outcome, int consumed, SearchBudgets budgets, IExpansionSink sink)
+    private void Follow(ReadOnlySpan<int> state, int index, in SearchAction action, ActionOutcome outcome,
+        int consumed, SearchBudgets budgets, IExpansionSink sink)
     {
         if (outcome.Violation is { } violation)
         {
@@ -281,7 +282,7 @@ internal sealed class Expander(ExplorationScope scope, StateLayout layout, Local
         return search.Turn(ledger, replica, closed, firstLead);
     }
 
-    private bool BringsNews(Outcome outcome)
+    private bool BringsNews(ActionOutcome outcome)
     {
         foreach (SearchMessage sent in outcome.Sends)
         {
@@ -391,7 +392,7 @@ internal sealed class Expander(ExplorationScope scope, StateLayout layout, Local
             return false;
         }
 
-        Outcome outcome = search.OutcomeOf(receiver, new LocalAction(LocalActionKind.Deliver, message.Number));
+        ActionOutcome outcome = search.OutcomeOf(receiver, new LocalAction(LocalActionKind.Deliver, message.Number));
         if (outcome.Next is not { } next || next.Number != receiver.Number)
         {
             return false;

@@ -3,9 +3,9 @@ using ActorPhysics.Core;
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>A violation, placed so that of several found at once the same one is reported in every run.</summary>
-internal sealed record Finding(int Parent, int Ordinal, InvariantViolationException Violation) : IComparable<Finding>
+internal sealed record ExploredFinding(int Parent, int Ordinal, InvariantViolationException Violation) : IComparable<ExploredFinding>
 {
-    public int CompareTo(Finding? other) =>
+    public int CompareTo(ExploredFinding? other) =>
         other is null ? -1 : Parent != other.Parent ? Parent.CompareTo(other.Parent) : Ordinal.CompareTo(other.Ordinal);
 }
 
@@ -21,7 +21,7 @@ internal sealed class ExpansionBuffer(StateLayout layout, VisitedTable[] visited
 
     public long Transitions { get; private set; }
 
-    public Finding? Finding { get; private set; }
+    public ExploredFinding? Finding { get; private set; }
 
     public Shard this[int shard] => _shards[shard];
 
@@ -54,7 +54,7 @@ internal sealed class ExpansionBuffer(StateLayout layout, VisitedTable[] visited
 
     public void OnViolation(in SearchAction action, InvariantViolationException violation)
     {
-        Finding ??= new Finding(_parent, _ordinal, violation);
+        Finding ??= new ExploredFinding(_parent, _ordinal, violation);
         _ordinal++;
     }
 

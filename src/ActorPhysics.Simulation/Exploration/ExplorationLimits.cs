@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>What a search may cost. Results do not depend on the number of workers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ExplorationLimits
+internal sealed record ExplorationLimits
 {
     /// <summary>For states and the table of what was visited; what replicas and messages cost comes on top and is small.</summary>
     public long MemoryBytes { get; init; } = 4L << 30;

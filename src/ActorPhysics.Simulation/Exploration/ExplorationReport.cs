@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core;
 
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>How a search ended.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ExplorationVerdict
+internal enum ExplorationVerdict
 {
     /// <summary>Every state of the scope was visited, and no invariant is broken in any.</summary>
     Exhausted,
@@ -27,16 +25,14 @@ public enum ExplorationVerdict
 /// <param name="ReplicaStates">Of how many states of single replicas all those of the group are made: for each the shipped stepper ran.</param>
 /// <param name="Messages">How many distinct messages were sent.</param>
 /// <param name="Bytes">What states and table take.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ExplorationProgress(
+internal sealed record ExplorationProgress(
     int Depth, long Frontier, long Distinct, long Transitions, long Duplicates, int ReplicaStates, int Messages, long Bytes);
 
 /// <summary>What a search found.</summary>
 /// <param name="Bound">Which limit was reached, when one was.</param>
 /// <param name="Violation">The broken invariant, when one is.</param>
 /// <param name="Trace">A shortest way to the violation; empty without one.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ExplorationReport(
+internal sealed record ExplorationReport(
     ExplorationScope Scope,
     ExplorationVerdict Verdict,
     ExplorationProgress Progress,

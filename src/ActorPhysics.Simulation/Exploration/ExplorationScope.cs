@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>
 /// How far a search goes. Within the scope it leaves nothing out; about what lies beyond, it says nothing. What is abstracted in every scope is
 /// told in docs/design/exploration.md.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ExplorationScope
+internal sealed record ExplorationScope
 {
     /// <summary>The most replicas that can be told apart; the renamings of more are too many.</summary>
     public const int MaximumReplicas = 5;
@@ -127,8 +124,7 @@ public sealed record ExplorationScope
 }
 
 /// <summary>What a network may do to messages.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NetworkModel
+internal enum NetworkModel
 {
     /// <summary>Whatever was ever sent may arrive at any later time, any number of times, in any order, or never.</summary>
     Unreliable,

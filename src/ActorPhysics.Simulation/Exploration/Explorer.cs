@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace ActorPhysics.Simulation.Exploration;
 /// States are expanded level by level in batches: workers first expand slices of the frontier, then each takes in what belongs to some shards of
 /// the visited table. Slices and shards are the same for any number of workers, and so are counts, order and traces.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Explorer
+internal sealed class Explorer
 {
     private const int SliceStates = 1024;
     private const int SlicesPerBatch = 64;
@@ -18,13 +15,13 @@ public sealed class Explorer
     private readonly ExplorationLimits _limits;
     private readonly StateLayout _layout;
     private readonly LocalSearch _search;
-    private readonly StateStore _store;
+    private readonly VisitedStates _store;
     private readonly GroupInvariants _invariants;
     private readonly VisitedTable[] _visited;
     private readonly Expander[] _expanders;
     private readonly ExpansionBuffer[] _buffers;
     private readonly List<int>[] _found;
-    private readonly Finding?[] _findings = new Finding?[Shards];
+    private readonly ExploredFinding?[] _findings = new ExploredFinding?[Shards];
     private long _transitions;
     private int _depth;
 
@@ -46,7 +43,7 @@ public sealed class Explorer
         _limits = limits;
         _layout = new StateLayout(scope);
         _search = new LocalSearch(scope, factory);
-        _store = new StateStore(_layout.Words);
+        _store = new VisitedStates(_layout.Words);
         _invariants = new GroupInvariants(_layout, _search);
         _visited = [.. Enumerable.Range(0, Shards).Select(_ => new VisitedTable())];
         _expanders = [.. Enumerable.Range(0, Math.Max(1, limits.Workers)).Select(_ => new Expander(scope, _layout, _search))];
@@ -67,7 +64,7 @@ public sealed class Explorer
         {
             int end = Math.Min(levelEnd, expanded + (SliceStates * SlicesPerBatch));
             Expand(expanded, end);
-            Finding? finding = _buffers.Select(buffer => buffer.Finding).Concat(_findings).Where(found => found is not null).Min();
+            ExploredFinding? finding = _buffers.Select(buffer => buffer.Finding).Concat(_findings).Where(found => found is not null).Min();
             if (finding is not null)
             {
                 return Report(ExplorationVerdict.Violated, expanded, finding: finding);
@@ -163,7 +160,7 @@ public sealed class Explorer
                 found.AddRange(words);
                 if (_findings[shard] is null && _invariants.Check(words) is { } violation)
                 {
-                    _findings[shard] = new Finding(words[_layout.Parent], candidates.OrdinalOf(candidate), violation);
+                    _findings[shard] = new ExploredFinding(words[_layout.Parent], candidates.OrdinalOf(candidate), violation);
                 }
             }
         }
@@ -212,7 +209,7 @@ public sealed class Explorer
     private ExplorationProgress Progress(int expanded) => new(
         _depth, _store.Count - expanded, _store.Count, _transitions, _transitions - (_store.Count - 1), _search.Replicas.Count, _search.Messages.Count, Bytes);
 
-    private ExplorationReport Report(ExplorationVerdict verdict, int expanded, string? bound = null, Finding? finding = null) => new(
+    private ExplorationReport Report(ExplorationVerdict verdict, int expanded, string? bound = null, ExploredFinding? finding = null) => new(
         _scope,
         verdict,
         Progress(expanded),

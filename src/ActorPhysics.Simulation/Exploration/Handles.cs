@@ -10,7 +10,7 @@ internal sealed class Handles<T>
     private const int ChunkBits = 14;
     private const int ChunkSize = 1 << ChunkBits;
     private const int MaximumChunks = 1 << 14;
-    private readonly ConcurrentDictionary<Fingerprint, T> _byFingerprint = new();
+    private readonly ConcurrentDictionary<StateFingerprint, T> _byFingerprint = new();
     private readonly T[][] _chunks = new T[MaximumChunks][];
     private readonly Lock _gate = new();
 
@@ -18,9 +18,9 @@ internal sealed class Handles<T>
 
     public T this[int number] => _chunks[number >> ChunkBits][number & (ChunkSize - 1)];
 
-    public T? Find(Fingerprint fingerprint) => _byFingerprint.GetValueOrDefault(fingerprint);
+    public T? Find(StateFingerprint fingerprint) => _byFingerprint.GetValueOrDefault(fingerprint);
 
-    public T GetOrAdd<TContext>(Fingerprint fingerprint, TContext context, Func<int, TContext, T> create)
+    public T GetOrAdd<TContext>(StateFingerprint fingerprint, TContext context, Func<int, TContext, T> create)
     {
         if (_byFingerprint.TryGetValue(fingerprint, out T? known))
         {

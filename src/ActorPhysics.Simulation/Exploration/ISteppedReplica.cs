@@ -24,7 +24,7 @@ internal interface ISteppedReplica
 
     ISteppedReplica Fork();
 
-    void DigestTo(StateDigest digest);
+    void DigestTo(FingerprintBuilder digest);
 }
 
 /// <summary>The shipped stepper.</summary>
@@ -45,5 +45,5 @@ internal sealed class ShippedReplica(LineReplica line) : ISteppedReplica
 
     public ISteppedReplica Fork() => new ShippedReplica(line.Fork());
 
-    public void DigestTo(StateDigest digest) => line.DigestTo(digest);
+    public void DigestTo(FingerprintBuilder digest) => line.DigestTo(digest);
 }

@@ -94,9 +94,9 @@ internal sealed record LedgerPage(ImmutableArray<ReplicaId> Leaders, ImmutableAr
         return trunk == Trunk ? this : this with { Trunk = trunk };
     }
 
-    public Fingerprint FingerprintOf(ReplicaRenaming renaming)
+    public StateFingerprint FingerprintOf(ReplicaRenaming renaming)
     {
-        var digest = new StateDigest(renaming, default);
+        var digest = new FingerprintBuilder(renaming, default);
         foreach (ReplicaId leader in Leaders)
         {
             digest.Add(leader);

@@ -39,4 +39,4 @@ internal readonly record struct LocalAction(LocalActionKind Kind, int Argument, 
 /// <summary>What an action does to a replica: a function of the two, so it is computed once for all states in which it happens.</summary>
 /// <param name="Next">Null when nothing happens, or when it is out of scope.</param>
 /// <param name="Violation">The stepper or a check of its effects found an invariant broken.</param>
-internal sealed record Outcome(LocalState? Next, SearchMessage[] Sends, Core.InvariantViolationException? Violation);
+internal sealed record ActionOutcome(LocalState? Next, SearchMessage[] Sends, Core.InvariantViolationException? Violation);

@@ -47,13 +47,13 @@ internal sealed class LocalSearch
     public ImmutableArray<Core.Quorums.QuorumSystem> Electors => _steps.Electors;
 
     /// <summary>What the action does to the replica.</summary>
-    public Outcome OutcomeOf(LocalState replica, LocalAction action) =>
+    public ActionOutcome OutcomeOf(LocalState replica, LocalAction action) =>
         replica.Outcomes.Find(action.Code) ?? replica.Outcomes.Add(action.Code, Compute(replica, action));
 
     /// <param name="messages">In the order of their fingerprints.</param>
     public MessagePool PoolOf(ReadOnlySpan<SearchMessage> messages)
     {
-        Fingerprint fingerprint = MessagePool.FingerprintOf(messages);
+        StateFingerprint fingerprint = MessagePool.FingerprintOf(messages);
         return Pools.Find(fingerprint)
             ?? Pools.GetOrAdd(fingerprint, (messages: messages.ToArray(), search: this), static (number, x) => MessagePool.Create(number, x.messages, x.search.RenamingCount));
     }
@@ -69,29 +69,29 @@ internal sealed class LocalSearch
         return ReferenceEquals(page, ledger.Page) ? ledger : Intern(page);
     }
 
-    private Outcome Compute(LocalState replica, LocalAction action)
+    private ActionOutcome Compute(LocalState replica, LocalAction action)
     {
         try
         {
             LineMessage? message = action.Kind == LocalActionKind.Deliver ? Messages[action.Argument].Message : null;
             if (_steps.Take(replica.Image, action, message) is not { } taken)
             {
-                return new Outcome(null, [], null);
+                return new ActionOutcome(null, [], null);
             }
 
             LocalState next = Intern(taken.Image);
             SearchMessage[] sends = [.. taken.Sent.Select(Intern)];
             bool nothing = ReferenceEquals(next, replica) && sends.Length == 0 && message is null;
-            return new Outcome(nothing ? null : next, sends, null);
+            return new ActionOutcome(nothing ? null : next, sends, null);
         }
         catch (InvariantViolationException violation)
         {
-            return new Outcome(null, [], violation);
+            return new ActionOutcome(null, [], violation);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             // A stepper answers every input; one that fails is a finding, and the trace tells how it came to that.
-            return new Outcome(null, [], new InvariantViolationException("StepTotality", $"{replica.Image.Id} fails with {failure}"));
+            return new ActionOutcome(null, [], new InvariantViolationException("StepTotality", $"{replica.Image.Id} fails with {failure}"));
         }
     }
 
@@ -112,9 +112,9 @@ internal sealed class LocalSearch
         (page, search: this),
         static (number, x) => new Ledger(number, x.page, [.. x.search._renamings.Select(renaming => x.page.FingerprintOf(renaming).High)]));
 
-    private Fingerprint FingerprintOf(ReplicaImage image, ReplicaRenaming renaming, MootPoints moot)
+    private StateFingerprint FingerprintOf(ReplicaImage image, ReplicaRenaming renaming, MootPoints moot)
     {
-        var digest = new StateDigest(renaming, image.NextInput, moot);
+        var digest = new FingerprintBuilder(renaming, image.NextInput, moot);
         image.Replica.DigestTo(digest);
         image.Journal.DigestWaitTo(digest);
         if ((moot & MootPoints.Restart) == 0)

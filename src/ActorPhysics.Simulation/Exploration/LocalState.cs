@@ -77,7 +77,7 @@ internal sealed class LocalState
 
     private static EntryPrint PrintOf(LogEntry entry)
     {
-        var digest = new StateDigest(ReplicaRenaming.Identity, default);
+        var digest = new FingerprintBuilder(ReplicaRenaming.Identity, default);
         if (entry is CommandEntry or ConfigurationEntry)
         {
             digest.Add(entry);

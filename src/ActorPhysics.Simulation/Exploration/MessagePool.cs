@@ -6,7 +6,7 @@ namespace ActorPhysics.Simulation.Exploration;
 internal sealed record MessagePool(int Number, SearchMessage[] Messages, ulong[] Keys)
 {
     /// <summary>Sets add up, so that one message more or less is cheap.</summary>
-    public static Fingerprint FingerprintOf(ReadOnlySpan<SearchMessage> messages)
+    public static StateFingerprint FingerprintOf(ReadOnlySpan<SearchMessage> messages)
     {
         ulong high = 0;
         ulong low = 0;
@@ -16,7 +16,7 @@ internal sealed record MessagePool(int Number, SearchMessage[] Messages, ulong[]
             low += message.Identity.Low;
         }
 
-        return new Fingerprint(high, low);
+        return new StateFingerprint(high, low);
     }
 
     public static MessagePool Create(int number, SearchMessage[] messages, int renamings)

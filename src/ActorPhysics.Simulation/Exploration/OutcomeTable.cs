@@ -11,10 +11,10 @@ internal sealed class OutcomeTable
     private Slots _slots = new(8);
     private int _count;
 
-    public Outcome? Find(int code) => Volatile.Read(ref _slots).Find(code);
+    public ActionOutcome? Find(int code) => Volatile.Read(ref _slots).Find(code);
 
     /// <returns>The outcome that is known from now on: another worker may have been faster, with an equal one.</returns>
-    public Outcome Add(int code, Outcome outcome)
+    public ActionOutcome Add(int code, ActionOutcome outcome)
     {
         lock (_gate)
         {
@@ -38,18 +38,18 @@ internal sealed class OutcomeTable
     private sealed class Slots
     {
         private readonly int[] _codes;
-        private readonly Outcome[] _outcomes;
+        private readonly ActionOutcome[] _outcomes;
 
         public Slots(int length)
         {
             _codes = new int[length];
-            _outcomes = new Outcome[length];
+            _outcomes = new ActionOutcome[length];
             Array.Fill(_codes, Free);
         }
 
         public int Length => _codes.Length;
 
-        public Outcome? Find(int code)
+        public ActionOutcome? Find(int code)
         {
             int mask = _codes.Length - 1;
             for (int slot = Home(code) & mask; ; slot = (slot + 1) & mask)
@@ -67,7 +67,7 @@ internal sealed class OutcomeTable
             }
         }
 
-        public void Put(int code, Outcome outcome)
+        public void Put(int code, ActionOutcome outcome)
         {
             int mask = _codes.Length - 1;
             int slot = Home(code) & mask;

@@ -53,7 +53,7 @@ internal sealed record ReplicaJournal(ImmutableArray<HistoryEvent> Durable, Immu
         : RecoveredReplica.Fold(configuration, new RecordNumber(1), Durable, DurableThrough, guarded: null, damage: null);
 
     /// <summary>What waits to become durable, as far as the running process can tell.</summary>
-    public void DigestWaitTo(StateDigest digest)
+    public void DigestWaitTo(FingerprintBuilder digest)
     {
         digest.Add(Pending.Length);
         foreach (Persist write in Pending)
@@ -64,7 +64,7 @@ internal sealed record ReplicaJournal(ImmutableArray<HistoryEvent> Durable, Immu
     }
 
     /// <summary>What a restart would find, whatever the disk still gets to keep.</summary>
-    public void DigestDiskTo(StateDigest digest, GroupConfiguration configuration)
+    public void DigestDiskTo(FingerprintBuilder digest, GroupConfiguration configuration)
     {
         RecoveredReplica recovered = Recover(configuration);
         digest.Add(recovered.Epoch);

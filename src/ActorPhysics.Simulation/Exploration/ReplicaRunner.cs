@@ -47,9 +47,9 @@ internal sealed class ReplicaRunner(ReplicaSteps steps, ReplicaImage image)
     public GroupConfiguration Configuration => _log.OfType<ConfigurationEntry>().LastOrDefault()?.Configuration ?? steps.Configuration;
 
     /// <summary>Tells whether an input changed anything.</summary>
-    public Fingerprint PrintAsOf(MonotonicTime time)
+    public StateFingerprint PrintAsOf(MonotonicTime time)
     {
-        var digest = new StateDigest(ReplicaRenaming.Identity, time);
+        var digest = new FingerprintBuilder(ReplicaRenaming.Identity, time);
         _replica.DigestTo(digest);
         return digest.Result;
     }

@@ -167,7 +167,7 @@ internal sealed class ReplicaSteps
             {
                 // Which process of the voter it heard last only the replica knows. It refuses older ones, and must not be told of a later one.
                 MonotonicTime now = run.NextInput;
-                Fingerprint before = run.PrintAsOf(now);
+                StateFingerprint before = run.PrintAsOf(now);
                 run.Give(new MessageArrived(now, Grant(from, run.Id, run.Epoch.Next, process)));
                 heard = run.PrintAsOf(now) != before;
             }

@@ -11,13 +11,13 @@ namespace ActorPhysics.Simulation.Exploration;
 /// <param name="number">A handle; it depends on the order in which workers met the messages.</param>
 /// <param name="identity">Orders messages, the same in every run.</param>
 /// <param name="keys">The message's share in a state's key, by renaming.</param>
-internal sealed class SearchMessage(int number, LineMessage message, Fingerprint identity, ulong[] keys)
+internal sealed class SearchMessage(int number, LineMessage message, StateFingerprint identity, ulong[] keys)
 {
     public int Number { get; } = number;
 
     public LineMessage Message { get; } = message;
 
-    public Fingerprint Identity { get; } = identity;
+    public StateFingerprint Identity { get; } = identity;
 
     public ulong[] Keys { get; } = keys;
 
@@ -53,9 +53,9 @@ internal sealed class SearchMessage(int number, LineMessage message, Fingerprint
         _ => false,
     };
 
-    public static Fingerprint FingerprintOf(LineMessage message, ReplicaRenaming renaming)
+    public static StateFingerprint FingerprintOf(LineMessage message, ReplicaRenaming renaming)
     {
-        var digest = new StateDigest(renaming, default(MonotonicTime));
+        var digest = new FingerprintBuilder(renaming, default(MonotonicTime));
         digest.Add(message);
         return digest.Result;
     }

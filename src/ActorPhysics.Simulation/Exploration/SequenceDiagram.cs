@@ -1,13 +1,11 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>Draws a trace in text: a column for each replica, an arrow for each message, and beside it what it says and what became of its receiver.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SequenceDiagram
+internal static class SequenceDiagram
 {
     private const int ColumnWidth = 8;
 
@@ -47,8 +45,8 @@ public static class SequenceDiagram
 
         int from = ((int)step.From.Value - 1) * ColumnWidth;
         (int left, int right) = from < to ? (from, to) : (to, from);
-        Array.Fill(line, step.Event == TraceEvent.Loss ? '.' : '-', left + 1, right - left - 1);
-        line[from < to ? right - 1 : left + 1] = step.Event == TraceEvent.Loss ? 'x' : from < to ? '>' : '<';
+        Array.Fill(line, step.Event == ExploredEvent.Loss ? '.' : '-', left + 1, right - left - 1);
+        line[from < to ? right - 1 : left + 1] = step.Event == ExploredEvent.Loss ? 'x' : from < to ? '>' : '<';
         return new string(line);
     }
 
@@ -56,8 +54,8 @@ public static class SequenceDiagram
     {
         string note = step.Event switch
         {
-            TraceEvent.Duplicate => ", and a copy stays under way",
-            TraceEvent.Loss => ", lost",
+            ExploredEvent.Duplicate => ", and a copy stays under way",
+            ExploredEvent.Loss => ", lost",
             _ => "",
         };
         string after = step.After.Length == 0 ? "" : $"  => {step.Replica} {step.After}";

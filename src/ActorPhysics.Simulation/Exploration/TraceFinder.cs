@@ -11,9 +11,9 @@ namespace ActorPhysics.Simulation.Exploration;
 /// Finds the way from the beginning to a violation. States know where they were come from, and not how: each parent on the way is expanded once
 /// more. As the search is breadth-first, no way is shorter.
 /// </summary>
-internal sealed class TraceFinder(StateLayout layout, LocalSearch search, StateStore store, Expander expander)
+internal sealed class TraceFinder(StateLayout layout, LocalSearch search, VisitedStates store, Expander expander)
 {
-    public ImmutableArray<TraceStep> Find(Finding finding)
+    public ImmutableArray<TraceStep> Find(ExploredFinding finding)
     {
         var steps = new List<TraceStep>();
         int index = finding.Parent;
@@ -56,15 +56,15 @@ internal sealed class TraceFinder(StateLayout layout, LocalSearch search, StateS
         };
         if (action.Message < 0)
         {
-            return new TraceStep(TraceEvent.Local, replica, ReplicaId.None, Describe(action.Local) + death, after);
+            return new TraceStep(ExploredEvent.Local, replica, ReplicaId.None, Describe(action.Local) + death, after);
         }
 
         LineMessage message = search.Messages[action.Message].Message;
-        TraceEvent what = action.Fate switch
+        ExploredEvent what = action.Fate switch
         {
-            MessageFate.IsLost => TraceEvent.Loss,
-            MessageFate.ArrivesAndStays => TraceEvent.Duplicate,
-            _ => TraceEvent.Delivery,
+            MessageFate.IsLost => ExploredEvent.Loss,
+            MessageFate.ArrivesAndStays => ExploredEvent.Duplicate,
+            _ => ExploredEvent.Delivery,
         };
         return new TraceStep(what, replica, message.Envelope.From, Describe(message) + death, after);
     }

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>What happened at one step of a trace.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TraceEvent
+internal enum ExploredEvent
 {
     /// <summary>A message arrived.</summary>
     Delivery,
@@ -25,5 +23,4 @@ public enum TraceEvent
 /// <param name="From">The sender of the message, if it is about one.</param>
 /// <param name="What">The message or the action, in words.</param>
 /// <param name="After">The replica after the step, in words.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TraceStep(TraceEvent Event, ReplicaId Replica, ReplicaId From, string What, string After);
+internal sealed record TraceStep(ExploredEvent Event, ReplicaId Replica, ReplicaId From, string What, string After);

@@ -17,7 +17,7 @@ namespace ActorPhysics.Simulation.Levels;
 /// </summary>
 internal sealed class LevelJudge(LevelWorld world)
 {
-    private readonly List<OperationRecord> _answered = [.. world.Run.History.Operations.Where(operation => operation.Outcome == OperationOutcome.Ok)];
+    private readonly List<OperationRecord> _answered = [.. world.Run.History.Operations.Where(operation => operation.Outcome == RecordedOutcome.Ok)];
 
     /// <param name="isSharded">Causality between sessions holds within a group. Keys of a space change groups, so there each is checked alone.</param>
     public IEnumerable<Evidence> Judge(bool isSharded) =>
@@ -93,7 +93,7 @@ internal sealed class LevelJudge(LevelWorld world)
                 builder.Write(builder.Token(key), builder.Token(value));
             }
 
-            builder.End(TransactionOutcome.Committed, position++);
+            builder.End(ObservedOutcome.Committed, position++);
         }
     }
 

@@ -1,10 +1,10 @@
 using System.Text;
-using ActorPhysics.Actors.Levels;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Levels;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;

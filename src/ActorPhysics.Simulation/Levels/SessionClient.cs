@@ -80,7 +80,7 @@ internal sealed class SessionClient(int index, LevelWorld world, SeededRandom ra
         }
         catch (RequestException failure) when (!failure.Message.Contains("causal token", StringComparison.Ordinal))
         {
-            (operation.Outcome, operation.Completed) = (failure.MayHaveTakenEffect ? OperationOutcome.Unknown : OperationOutcome.Fail, Events.Now);
+            (operation.Outcome, operation.Completed) = (failure.MayHaveTakenEffect ? RecordedOutcome.Unknown : RecordedOutcome.Fail, Events.Now);
             world.Clients.Trace?.Note($"{operation}: {failure.Message}");
         }
     }
@@ -134,7 +134,8 @@ internal sealed class SessionClient(int index, LevelWorld world, SeededRandom ra
 
     private void Record(OperationRecord operation, ReadLevel asked, in Reply<ReadOnlyMemory<byte>> reply)
     {
-        (operation.Outcome, operation.Completed, operation.Status, operation.Result) = (OperationOutcome.Ok, Events.Now, CommandStatus.Applied, reply.Result.ToArray());
+        (operation.Outcome, operation.Completed, operation.Status, operation.Result) =
+            (RecordedOutcome.Ok, Events.Now, CommandStatus.Applied, reply.Result.ToArray());
 
         // These levels name the very state that they read, so the judges may try no later one.
         (operation.Place, operation.Frontier, operation.TrunkAtCompletion) = (new CommandPlace(reply.Coordinate, reply.Ordinal), reply.Frontier, reply.Frontier.Index);
@@ -152,9 +153,9 @@ internal sealed class SessionClient(int index, LevelWorld world, SeededRandom ra
         (write.Completed, write.Status) = (Events.Now, CommandStatus.Applied);
         write.Outcome = reply.Result.Fate switch
         {
-            WeakWriteFate.Applied => OperationOutcome.Ok,
-            WeakWriteFate.Dropped => OperationOutcome.Fail,
-            _ => OperationOutcome.Unknown,
+            WeakWriteFate.Applied => RecordedOutcome.Ok,
+            WeakWriteFate.Dropped => RecordedOutcome.Fail,
+            _ => RecordedOutcome.Unknown,
         };
         world.Clients.Trace?.Note($"{write}: {reply.Result}");
         if (reply.Result.Fate == WeakWriteFate.Applied)

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using ActorPhysics.Core;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Records;
-using ActorPhysics.Wire.Journal;
 
 namespace ActorPhysics.Simulation.Monitors;
 

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Paging;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 

@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Messages;

@@ -1,10 +1,10 @@
 using ActorPhysics.Core;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Frames;
-using ActorPhysics.Wire.Line;
 
 namespace ActorPhysics.Simulation.Network;
 

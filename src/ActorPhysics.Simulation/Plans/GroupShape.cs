@@ -7,7 +7,7 @@ using ActorPhysics.Core.Quorums;
 namespace ActorPhysics.Simulation.Plans;
 
 /// <summary>The kinds of groups that a simulation can run.</summary>
-public enum QuorumShape
+public enum PlannedQuorums
 {
     Majority,
 
@@ -32,7 +32,7 @@ public enum QuorumShape
 /// <param name="CrashStop">Memory is all there is: a replica that stopped never comes back.</param>
 /// <param name="Spares">How many nodes beyond those host no replica at first.</param>
 public sealed record GroupShape(
-    int Nodes, QuorumShape Quorums = QuorumShape.Majority, int Witnesses = 0, int Learners = 0, bool CrashStop = false, int Spares = 0)
+    int Nodes, PlannedQuorums Quorums = PlannedQuorums.Majority, int Witnesses = 0, int Learners = 0, bool CrashStop = false, int Spares = 0)
 {
     public static GroupId Group => new(1);
 
@@ -69,12 +69,12 @@ public sealed record GroupShape(
     {
         return Quorums switch
         {
-            QuorumShape.Joint when !isFounding => new MajorityRule(ids),
-            QuorumShape.Majority => new MajorityRule(ids),
-            QuorumShape.Flexible => Flexible(ids),
-            QuorumShape.Weighted => Weighted(ids),
-            QuorumShape.Domains => new FailureDomainRule([.. ids.Select(id => new PlacedVoter(id, new FailureDomainId((id.Value - 1) % 3)))]),
-            QuorumShape.Joint => new JointRule(new MajorityRule([.. ids.Take(3)]), new MajorityRule([.. ids.TakeLast(3)])),
+            PlannedQuorums.Joint when !isFounding => new MajorityRule(ids),
+            PlannedQuorums.Majority => new MajorityRule(ids),
+            PlannedQuorums.Flexible => Flexible(ids),
+            PlannedQuorums.Weighted => Weighted(ids),
+            PlannedQuorums.Domains => new FailureDomainRule([.. ids.Select(id => new PlacedVoter(id, new FailureDomainId((id.Value - 1) % 3)))]),
+            PlannedQuorums.Joint => new JointRule(new MajorityRule([.. ids.Take(3)]), new MajorityRule([.. ids.TakeLast(3)])),
             _ => throw new ArgumentOutOfRangeException(nameof(Quorums), Quorums, "no such shape"),
         };
     }

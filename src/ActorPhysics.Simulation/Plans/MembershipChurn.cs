@@ -42,7 +42,7 @@ internal sealed class MembershipChurn
     private static SimulationPlan Add(SimulationPlan plan, SeededRandom random)
     {
         // From a group that was founded with joint quorums no change leads.
-        QuorumShape quorums = plan.Group.Quorums == QuorumShape.Joint ? QuorumShape.Majority : plan.Group.Quorums;
+        PlannedQuorums quorums = plan.Group.Quorums == PlannedQuorums.Joint ? PlannedQuorums.Majority : plan.Group.Quorums;
         GroupShape group = plan.Group with { Quorums = quorums, Spares = (plan.Group.Nodes < 3 ? 2 : 1) + random.Below(3) };
         IEnumerable<Fault> faults = random.OneIn(5) ? [] : FaultMix.Draw(random, group, plan.Options, plan.FaultPhase);
         var churn = new MembershipChurn(random, group, plan.Options, faults);

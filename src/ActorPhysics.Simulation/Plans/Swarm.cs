@@ -11,7 +11,7 @@ namespace ActorPhysics.Simulation.Plans;
 /// Draws plans from seeds. Each seed switches whole kinds of faults on and off and draws their rates (Groce et al., "Swarm Testing", ISSTA
 /// 2012): a run in which everything goes wrong at once rarely gets far enough to find what one kind alone would.
 /// </summary>
-public static class Swarm
+internal static class Swarm
 {
     private const ulong Purpose = 1;
 
@@ -98,11 +98,11 @@ public static class Swarm
         0 => new GroupShape(1),
         1 => new GroupShape(2),
         2 => new GroupShape(4),
-        3 => new GroupShape(4, QuorumShape.Flexible),
-        4 => new GroupShape(5, QuorumShape.Flexible),
-        5 => new GroupShape(4, QuorumShape.Weighted),
-        6 => new GroupShape(6, QuorumShape.Domains),
-        7 => new GroupShape(5, QuorumShape.Joint),
+        3 => new GroupShape(4, PlannedQuorums.Flexible),
+        4 => new GroupShape(5, PlannedQuorums.Flexible),
+        5 => new GroupShape(4, PlannedQuorums.Weighted),
+        6 => new GroupShape(6, PlannedQuorums.Domains),
+        7 => new GroupShape(5, PlannedQuorums.Joint),
         8 => new GroupShape(4, Witnesses: 1, Learners: 1),
         9 => new GroupShape(3, CrashStop: true),
         10 or 11 or 12 => new GroupShape(5),

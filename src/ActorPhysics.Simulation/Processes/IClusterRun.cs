@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Simulation.Spaces.Entities;
 
 namespace ActorPhysics.Simulation.Processes;

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Wire.Requests;
 

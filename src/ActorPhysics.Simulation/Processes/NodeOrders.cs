@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 

@@ -1,13 +1,16 @@
 using System.IO.Pipelines;
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
-using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Capacity;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.Stores;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Plans;
@@ -157,7 +160,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
 
     public ulong NextBits() => _random.NextBits();
 
-    public HostedGroup Create(NodeCore node, GroupOrigin origin, Actors.Replicas.ReplicaSettings settings) =>
+    public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) =>
         new WatchedGroup(this, origin, Node.Cluster.Run.GroupOf(origin).Adjust(settings, Node));
 
     public ReplicaStorage Open(JournalStreamId replica)

@@ -1,3 +1,4 @@
+using ActorPhysics.Nodes.Loops;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Simulation.Processes;
@@ -13,7 +14,7 @@ internal sealed class ProcessLog(SimulatedNode node) : ILogger
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
         node.Cluster.Trace?.Note($"{node.Node} logs: {formatter(state, exception)}");
-        if (exception is not null && eventId.Name is nameof(Hosting.Loops.LoopLog.ActorFaulted) or nameof(Hosting.Loops.LoopLog.InvariantBroken))
+        if (exception is not null && eventId.Name is nameof(LoopLog.ActorFaulted) or nameof(LoopLog.InvariantBroken))
         {
             node.Cluster.Run.Faulted(exception);
         }

@@ -1,10 +1,12 @@
 using System.Text;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Requests;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.Requests;
+using ActorPhysics.Nodes.Requests;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Simulation.Plans;
 
 namespace ActorPhysics.Simulation.Processes;

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Monitors;
@@ -11,7 +12,7 @@ using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Processes;
 
-/// <summary>The machines of a run and the network between them. Each machine runs the shipped <see cref="Hosting.Nodes.NodeCore"/>.</summary>
+/// <summary>The machines of a run and the network between them. Each machine runs the shipped <see cref="NodeCore"/>.</summary>
 internal sealed class SimulatedCluster : IDisposable
 {
     private const ulong OutsidePurpose = 10;

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Simulation.Monitors;

@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Storage;
 

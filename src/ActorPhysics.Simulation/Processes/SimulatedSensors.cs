@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Fitness;
+using ActorPhysics.Nodes.Fitness;
 
 namespace ActorPhysics.Simulation.Processes;
 

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
 

@@ -1,10 +1,12 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;

@@ -1,5 +1,5 @@
 using System.Numerics;
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Simulation.Randomness;
 

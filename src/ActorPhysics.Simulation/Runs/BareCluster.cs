@@ -1,8 +1,8 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.StateMachines.BuiltIn;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes.Replicas.Results;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;

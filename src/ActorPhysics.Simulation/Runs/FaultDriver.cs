@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
@@ -169,7 +169,8 @@ internal sealed class FaultDriver(SimulationRun run, SimulatedCluster cluster)
 
     private bool TryCopy(SimulatedNode process, RestoredDisk fault)
     {
-        if (!MayBeDamaged(process, process.IsUp) || run.Plan.Group.Quorums == Plans.QuorumShape.Joint || run.Plan.Faults.Any(other => other is ChangeMembers))
+        if (!MayBeDamaged(process, process.IsUp) || run.Plan.Group.Quorums == Plans.PlannedQuorums.Joint
+            || run.Plan.Faults.Any(other => other is ChangeMembers))
         {
             return false;
         }

@@ -145,7 +145,7 @@ internal sealed class LivenessJudge(
             OperationRecord operation = history.Operations[index];
             if (operation.Client < served.Length)
             {
-                served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
+                served[operation.Client] |= operation.Outcome == RecordedOutcome.Ok;
             }
         }
 

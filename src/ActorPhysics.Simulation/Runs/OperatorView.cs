@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Wire.Requests;
@@ -12,8 +12,7 @@ namespace ActorPhysics.Simulation.Runs;
 
 /// <summary>Collects from a simulated run only what a real cluster gives: the nodes' statuses and the receiver's history.</summary>
 /// <param name="surveyed">Takes the time, the statuses and whether the faults are over. Returns true to end the run.</param>
-[Experimental("APINTERNAL")]
-public sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surveyed)
+internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surveyed)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
@@ -7,7 +6,8 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Effects;
@@ -27,8 +27,7 @@ namespace ActorPhysics.Simulation.Runs;
 /// everything that the plan says goes wrong; then a core of a quorum is healed and must come back to life (after FoundationDB's and TigerBeetle's
 /// simulators).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SimulationRun : IClusterRun, IClientWorld
+internal sealed class SimulationRun : IClusterRun, IClientWorld
 {
     // A run has some ten thousand.
     private const long MostEvents = 3_000_000;
@@ -248,9 +247,9 @@ public sealed class SimulationRun : IClusterRun, IClientWorld
                 _cluster.Network.Duplicated,
                 History.Trunk.Count,
                 elections,
-                History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
-                History.Operations.Count(operation => operation.Outcome == OperationOutcome.Fail),
-                History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
+                History.Operations.Count(operation => operation.Outcome == RecordedOutcome.Ok),
+                History.Operations.Count(operation => operation.Outcome == RecordedOutcome.Fail),
+                History.Operations.Count(operation => operation.Outcome == RecordedOutcome.Unknown),
                 _faults.Counts),
         };
     }

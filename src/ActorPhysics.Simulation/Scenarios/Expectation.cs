@@ -3,7 +3,7 @@ using ActorPhysics.Checking.Diagnosis;
 namespace ActorPhysics.Simulation.Scenarios;
 
 /// <summary>What a scenario must come to: nothing wrong, or a failure of a class and, where that is said, of an invariant and a symptom.</summary>
-public sealed record Expectation(FailureClass? Class, string? Invariant = null, Symptom? Symptom = null)
+internal sealed record Expectation(FailureClass? Class, string? Invariant = null, Symptom? Symptom = null)
 {
     /// <summary>Nothing goes wrong.</summary>
     public static Expectation Clean { get; } = new((FailureClass?)null);

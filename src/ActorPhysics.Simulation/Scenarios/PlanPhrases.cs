@@ -10,7 +10,7 @@ namespace ActorPhysics.Simulation.Scenarios;
 internal static class PlanPhrases
 {
     public static Phrase<GroupShape> Group { get; } = new Phrase<GroupShape>(complete: false)
-        .First("kind of quorums", TextForms.Kind<QuorumShape>(), g => g.Quorums, (g, v) => g with { Quorums = v })
+        .First("kind of quorums", TextForms.Kind<PlannedQuorums>(), g => g.Quorums, (g, v) => g with { Quorums = v })
         .First("number of nodes", TextForms.Count, g => g.Nodes, (g, v) => g with { Nodes = v })
         .Then("witnesses", TextForms.Count, g => g.Witnesses, (g, v) => g with { Witnesses = v })
         .Then("learners", TextForms.Count, g => g.Learners, (g, v) => g with { Learners = v })

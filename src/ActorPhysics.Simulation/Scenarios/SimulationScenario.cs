@@ -10,7 +10,7 @@ namespace ActorPhysics.Simulation.Scenarios;
 /// </summary>
 /// <param name="Plot">What happens and why that matters; the comment lines that open the file.</param>
 /// <param name="Workload">The name of what its clients do.</param>
-public sealed record SimulationScenario(string Plot, SimulationPlan Plan, Expectation Expected, string Workload = SimulationScenario.UsualWorkload)
+internal sealed record SimulationScenario(string Plot, SimulationPlan Plan, Expectation Expected, string Workload = SimulationScenario.UsualWorkload)
 {
     /// <summary>The workload that the command line has.</summary>
     public const string UsualWorkload = "kv";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
@@ -13,8 +12,7 @@ namespace ActorPhysics.Simulation.Shrinking;
 /// time, and brings every setting to its calm value, again and again until nothing more can be taken away or the budget is spent. The
 /// same failing run and budget give the same result.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Shrinker
+internal sealed class Shrinker
 {
     private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan[] Grains = [TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(10), Millisecond];
@@ -151,9 +149,9 @@ public sealed class Shrinker
         GroupShape now = Plan.Group;
         GroupShape[] simpler =
         [
-            now with { Nodes = Math.Min(now.Nodes, 3), Quorums = QuorumShape.Majority, Witnesses = 0, Learners = 0 },
-            now with { Nodes = now.Nodes - 1, Quorums = QuorumShape.Majority, Witnesses = 0, Learners = 0 },
-            now with { Quorums = QuorumShape.Majority, Witnesses = 0, Learners = 0 },
+            now with { Nodes = Math.Min(now.Nodes, 3), Quorums = PlannedQuorums.Majority, Witnesses = 0, Learners = 0 },
+            now with { Nodes = now.Nodes - 1, Quorums = PlannedQuorums.Majority, Witnesses = 0, Learners = 0 },
+            now with { Quorums = PlannedQuorums.Majority, Witnesses = 0, Learners = 0 },
             now with { Spares = 0 },
             now with { Spares = Math.Max(0, now.Spares - 1) },
         ];

@@ -7,7 +7,7 @@ using ActorPhysics.Simulation.Workloads;
 namespace ActorPhysics.Simulation.Shrinking;
 
 /// <summary>A failing run, and the smallest one found that fails in the same way.</summary>
-public sealed class ShrunkFailure
+internal sealed class ShrunkFailure
 {
     private readonly IWorkload _workload;
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Specifications;
 using ActorPhysics.Core.Time;

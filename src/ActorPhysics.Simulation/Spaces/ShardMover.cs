@@ -1,8 +1,9 @@
 using System.Buffers;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;

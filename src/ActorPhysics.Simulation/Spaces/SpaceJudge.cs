@@ -1,9 +1,11 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Specifications;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
@@ -47,7 +49,8 @@ internal sealed class SpaceJudge
             _groups.Add(group.Founding.Group, new ModelGroup(group));
         }
 
-        IEnumerable<OperationRecord> answered = run.History.Operations.Where(operation => operation.Drawn.IsQuery && operation.Outcome == OperationOutcome.Ok);
+        IEnumerable<OperationRecord> answered = run.History.Operations.Where(
+            operation => operation.Drawn.IsQuery && operation.Outcome == RecordedOutcome.Ok);
         foreach (OperationRecord query in answered.OrderBy(query => query.Frontier.Index).ThenBy(query => query.Number))
         {
             _groups[query.Frontier.Group].Queries.Enqueue(query);
@@ -350,22 +353,23 @@ internal sealed class SpaceJudge
         TimeSpan at = operation.Completed == WorldTime.Never ? _end : operation.Completed.SinceBeginning;
         switch (operation.Outcome)
         {
-            case OperationOutcome.Unknown when operation.Status == CommandStatus.SessionExpired && effect?.At <= at:
+            case RecordedOutcome.Unknown when operation.Status == CommandStatus.SessionExpired && effect?.At <= at:
                 Add(Symptom.FalseRefusal, InvariantNames.TruthfulRefusal, $"{operation} lost its session, which should have moved with its key; it took effect at {effect.Place}", effect.At);
                 break;
-            case OperationOutcome.Fail when executed:
+            case RecordedOutcome.Fail when executed:
                 Add(Symptom.FalseRefusal, InvariantNames.TruthfulRefusal, $"{operation} and yet it took effect at {effect!.Place}", at);
                 break;
-            case OperationOutcome.Ok when !executed && _unowned.TryGetValue(operation.Number, out CommandPlace place) && IsSamePlace(operation.Place, place):
+            case RecordedOutcome.Ok when !executed && _unowned.TryGetValue(operation.Number, out CommandPlace place)
+                && IsSamePlace(operation.Place, place):
                 Add(Symptom.KeyOwnedTwice, InvariantNames.KeyOwnership, $"{operation} took effect at {place}, in a group that did not own its key there", at);
                 break;
-            case OperationOutcome.Ok when !executed:
+            case RecordedOutcome.Ok when !executed:
                 Add(Symptom.PhantomAcknowledgement, InvariantNames.TrunkMonotonicity, $"{operation} at {operation.Place}, and no trunk gives it an effect", at);
                 break;
-            case OperationOutcome.Ok when !IsSamePlace(operation.Place, effect!.Place):
+            case RecordedOutcome.Ok when !IsSamePlace(operation.Place, effect!.Place):
                 Add(Symptom.ExecutedTwice, InvariantNames.ExactlyOnce, $"{operation} is said to stand at {operation.Place}; it had taken effect at {effect.Place}", at);
                 break;
-            case OperationOutcome.Ok:
+            case RecordedOutcome.Ok:
                 KeyValueSpecification.Result answered =
                     KeyValueWorkload.Sharded.Decode((KeyValueSpecification.Operation)operation.Drawn.Operation, operation.Status, operation.Result);
                 if (!answered.Equals(effect!.Result))

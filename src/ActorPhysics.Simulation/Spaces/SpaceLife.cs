@@ -35,7 +35,7 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
             OperationRecord operation = run.History.Operations[at];
             if (operation.Client < served.Length)
             {
-                served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
+                served[operation.Client] |= operation.Outcome == RecordedOutcome.Ok;
             }
         }
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Spaces.Control;
@@ -19,8 +18,7 @@ namespace ActorPhysics.Simulation.Spaces;
 /// <param name="Changes">By time.</param>
 /// <param name="PieceBytes">What a courier carries at once.</param>
 /// <param name="Control">How the shipped config group runs the space; null where a stand-in drives <paramref name="Changes"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SpacePlan(
+internal sealed record SpacePlan(
     SimulationPlan World, ShardingKind Kind, int Shards, int Replicas, ImmutableArray<ShardChange> Changes, int PieceBytes, ControlPlan? Control = null)
 {
     /// <summary>Who carries transactions out; null where nobody does.</summary>
@@ -99,8 +97,7 @@ public sealed record SpacePlan(
 }
 
 /// <summary>What is wanted of a shard.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ShardWish
+internal enum ShardWish
 {
     /// <summary>Its upper part goes to a group that is founded for it.</summary>
     Split,
@@ -117,5 +114,4 @@ public enum ShardWish
 
 /// <summary>A wish at its moment. Where it cannot be met then (the shard is in the middle of another change, or is the only one), nothing happens.</summary>
 /// <param name="Shard">By place in the map, counted around.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardChange(TimeSpan At, ShardWish Wish, int Shard);
+internal sealed record ShardChange(TimeSpan At, ShardWish Wish, int Shard);

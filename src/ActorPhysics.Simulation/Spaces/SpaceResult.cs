@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using ActorPhysics.Simulation.Runs;
 
 namespace ActorPhysics.Simulation.Spaces;
 
 /// <summary>What came of a run of a sharded space.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SpaceResult
+internal sealed class SpaceResult
 {
     public required SpacePlan Plan { get; init; }
 

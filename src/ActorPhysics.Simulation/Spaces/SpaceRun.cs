@@ -1,7 +1,4 @@
-using System.ComponentModel;
-using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Linearizability;
 using ActorPhysics.Core;
@@ -11,6 +8,9 @@ using ActorPhysics.Core.Specifications;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
+using ActorPhysics.Nodes.Replicas.StateMachines.Streams;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Bft;
@@ -39,8 +39,7 @@ namespace ActorPhysics.Simulation.Spaces;
 /// One run of a sharded space: many groups of the shipped replica actors on shared nodes, clients that route by key, shards that are split, merged and moved
 /// under faults. Every group has the monitors of a run of one group; what goes beyond one group is judged by <see cref="SpaceJudge"/> over all their logs.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SpaceRun : IClusterRun, IClientWorld
+internal sealed class SpaceRun : IClusterRun, IClientWorld
 {
     private const long MostEvents = 5_000_000;
 
@@ -475,9 +474,9 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
                     Cluster.Network.Duplicated,
                     _groups.All.Sum(group => group.Observatory.Trunk.Entries.Count),
                     _groups.All.Sum(group => group.Observatory.Elections),
-                    Entities?.Rounds.Answered ?? History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
-                    History.Operations.Count(operation => operation.Outcome == OperationOutcome.Fail),
-                    Entities?.Rounds.Unknown ?? History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
+                    Entities?.Rounds.Answered ?? History.Operations.Count(operation => operation.Outcome == RecordedOutcome.Ok),
+                    History.Operations.Count(operation => operation.Outcome == RecordedOutcome.Fail),
+                    Entities?.Rounds.Unknown ?? History.Operations.Count(operation => operation.Outcome == RecordedOutcome.Unknown),
                     Faults.Counts.AddRange(Driver.Counts).AddRange(Parts.SelectMany(part => part.Counts)).Add("Redirection", Redirected).Add("SharedSession", SessionsShared)),
             },
             Groups = _groups.All.Count(),

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Plans;
@@ -10,8 +9,7 @@ using ActorPhysics.Simulation.Spaces.Transactions;
 namespace ActorPhysics.Simulation.Spaces;
 
 /// <summary>Draws plans of sharded spaces from seeds, each with some kinds of faults and some kinds of changes (as <see cref="Swarm"/> does for one group).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SpaceSwarm
+internal static class SpaceSwarm
 {
     private const ulong Purpose = 6;
     private const ulong ControlPurpose = 8;

@@ -2,6 +2,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;

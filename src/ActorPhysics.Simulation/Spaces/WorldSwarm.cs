@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Placement;
@@ -18,8 +17,7 @@ namespace ActorPhysics.Simulation.Spaces;
 /// Draws the one world: a cluster with several kinds of space at once, an operator who changes it all the time, random faults, and then one fault that
 /// lasts. Each seed leaves some of it out (see <see cref="Swarm"/>).
 /// </summary>
-[Experimental("APINTERNAL")]
-public static class WorldSwarm
+internal static class WorldSwarm
 {
     private const ulong Purpose = 70;
     private const ulong BackupsPurpose = 76;

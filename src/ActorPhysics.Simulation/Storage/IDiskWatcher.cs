@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Simulation.Storage;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Simulation.Plans;
 
 namespace ActorPhysics.Simulation.Storage;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Simulation.Storage;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Simulation.Randomness;
 
 namespace ActorPhysics.Simulation.Storage;

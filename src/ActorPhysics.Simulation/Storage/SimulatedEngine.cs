@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Stores;
+using ActorPhysics.Nodes.Replicas.Stores;
 
 namespace ActorPhysics.Simulation.Storage;
 

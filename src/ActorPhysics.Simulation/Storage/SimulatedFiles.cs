@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Simulation.Randomness;
 
 namespace ActorPhysics.Simulation.Storage;

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.World;
 

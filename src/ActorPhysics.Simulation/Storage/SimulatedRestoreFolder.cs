@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Restore;
 
 namespace ActorPhysics.Simulation.Storage;
 

@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Simulation.Randomness;
 
 namespace ActorPhysics.Simulation.Storage;
 
 /// <summary>The storage of a simulated node failed.</summary>
-public sealed class SimulatedStorageException(string message) : IOException(message);
+internal sealed class SimulatedStorageException(string message) : IOException(message);
 
 /// <summary>The state snapshots on a simulated disk. They become visible and durable in one step, as a rename does it.</summary>
 internal sealed class SimulatedSnapshots : ISnapshotStore

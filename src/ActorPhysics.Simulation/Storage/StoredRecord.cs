@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Checksums;
 
 namespace ActorPhysics.Simulation.Storage;

@@ -71,7 +71,7 @@ public sealed record CalmSummary(int Steps, int States)
 }
 
 /// <summary>The message gives the violation and an execution with the fewest steps that shows it.</summary>
-public sealed class CalmCounterexampleException : Exception
+internal sealed class CalmCounterexampleException : Exception
 {
     internal CalmCounterexampleException(string violation, IReadOnlyList<string> steps, Exception? cause)
         : base(string.Join('\n', steps.Select((step, index) => $"  {index + 1}. {step}").Prepend(violation)), cause) => Steps = steps;

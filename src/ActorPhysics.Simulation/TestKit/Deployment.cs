@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.TestKit.Trials;
 
@@ -91,7 +92,7 @@ internal sealed class Deployment<TCommand, TResult, TQuery, TAnswer>
     {
         Script script = ScriptOf(plan);
         StateMachineDefinition machine = Workload.Machine;
-        ImmutableArray<Step> steps = script.StepsOf(machine);
+        ImmutableArray<ScriptStep> steps = script.StepsOf(machine);
         try
         {
             var sequential = new SequentialTrials(machine, script, steps);

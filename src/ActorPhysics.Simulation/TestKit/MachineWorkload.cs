@@ -1,5 +1,6 @@
 using System.Buffers;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.TestKit.Trials;

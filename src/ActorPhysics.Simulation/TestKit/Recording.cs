@@ -104,10 +104,10 @@ internal static class Recording
         byte[] payload = Read(record, isCommand ? "command" : "query");
         var drawn = new DrawnOperation(new Payload(CommandStatus.Applied, payload), payload, IsQuery: !isCommand);
         string name = $"the query {drawn.Operation}";
-        Outcome now;
+        TrialOutcome now;
         if (isCommand)
         {
-            var step = new Step(drawn, new LogTime(time.GetUInt64()), record.GetProperty("version").GetInt32());
+            var step = new ScriptStep(drawn, new LogTime(time.GetUInt64()), record.GetProperty("version").GetInt32());
             name = $"the {record.GetProperty("type").GetString()} {step} in entry {replica.Prepare(step).Coordinate.Index.Value}";
             now = replica.Refuse(CommandKind.User, payload) is { } refusal
                 ? throw new TrialFailedException($"Today's code cannot read {name}: {refusal} Keep decoding and applying a command while any log may hold it.")
@@ -118,7 +118,7 @@ internal static class Recording
             now = replica.Bare.Ask(drawn);
         }
 
-        var then = new Outcome(
+        var then = new TrialOutcome(
             record.TryGetProperty("status", out JsonElement status) ? Enum.Parse<CommandStatus>(status.GetString()!) : CommandStatus.Applied,
             Read(record, "result"),
             record.TryGetProperty("effects", out JsonElement effects) ? [.. effects.EnumerateArray().Select(ReadEffect)] : []);
@@ -131,8 +131,8 @@ internal static class Recording
     private static IEnumerable<string> LinesOf(StateMachineDefinition machine, Script script)
     {
         var replica = new LoneReplica(machine);
-        Step[] steps = [.. script.StepsOf(machine)];
-        foreach ((int index, Step step) in steps.Index())
+        ScriptStep[] steps = [.. script.StepsOf(machine)];
+        foreach ((int index, ScriptStep step) in steps.Index())
         {
             yield return Line(json =>
             {
@@ -148,7 +148,8 @@ internal static class Recording
             }
 
             yield return Line(json => json.WriteBase64String("snapshot", replica.Snapshot()));
-            foreach ((DrawnOperation query, Outcome answer) in script.Queries.Select(query => (query, replica.Bare.Ask(query))).Where(asked => asked.Item2.Status == CommandStatus.Applied))
+            foreach ((DrawnOperation query, TrialOutcome answer) in script.Queries.Select(
+                query => (query, replica.Bare.Ask(query))).Where(asked => asked.Item2.Status == CommandStatus.Applied))
             {
                 yield return Line(json =>
                 {
@@ -172,7 +173,7 @@ internal static class Recording
         return Encoding.UTF8.GetString(bytes.WrittenSpan);
     }
 
-    private static void Write(Utf8JsonWriter json, Outcome outcome)
+    private static void Write(Utf8JsonWriter json, TrialOutcome outcome)
     {
         if (outcome.Status != CommandStatus.Applied)
         {
@@ -200,7 +201,8 @@ internal static class Recording
 
     private static void Write(Utf8JsonWriter json, string name, ReadOnlySpan<byte> payload)
     {
-        if (!payload.ContainsAny("\r\n"u8) && System.Text.Unicode.Utf8.IsValid(payload) && Outcome.Parse(payload) is { } value && JsonMarshal.GetRawUtf8Value(value).Length == payload.Length)
+        if (!payload.ContainsAny("\r\n"u8) && System.Text.Unicode.Utf8.IsValid(payload)
+            && TrialOutcome.Parse(payload) is { } value && JsonMarshal.GetRawUtf8Value(value).Length == payload.Length)
         {
             json.WritePropertyName(name);
             json.WriteRawValue(payload);

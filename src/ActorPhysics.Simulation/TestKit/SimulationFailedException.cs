@@ -23,7 +23,7 @@ public sealed class SimulationFailedException : Exception
     public SimulationResult Result { get; }
 
     /// <summary>Null if the failure was not shrunk.</summary>
-    public ShrunkFailure? Shrunk { get; }
+    internal ShrunkFailure? Shrunk { get; }
 
     /// <summary>A scenario that replays the failure with <c>Play</c>; null if the failure was not shrunk.</summary>
     public string? Scenario => Shrunk?.Scenario.ToText();

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Machines;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Shrinking;

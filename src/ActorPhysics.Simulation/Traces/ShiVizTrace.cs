@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Causality;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
@@ -7,8 +6,7 @@ using ActorPhysics.Simulation.Workloads;
 namespace ActorPhysics.Simulation.Traces;
 
 /// <summary>Runs a plan and keeps the causal order of what happened: who could have known of what, and what only seemed to be earlier.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ShiVizTrace
+internal static class ShiVizTrace
 {
     /// <summary>Runs the plan and writes the log that ShiViz draws.</summary>
     public static SimulationResult Execute(SimulationPlan plan, IWorkload workload, TextWriter log)

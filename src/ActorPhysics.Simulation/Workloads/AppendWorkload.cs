@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Histories;
@@ -10,8 +9,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Workloads;
 
 /// <summary>Clients append unique numbers to lists and read them. Their history alone tells a repeated write from a lost one or a stale read.</summary>
-[Experimental("APINTERNAL")]
-public sealed class AppendWorkload : IWorkload
+internal sealed class AppendWorkload : IWorkload
 {
     private const long OperationsPerList = 64;
 
@@ -34,8 +32,10 @@ public sealed class AppendWorkload : IWorkload
         OperationRecord[] told = [.. history.Operations.Where(each => !each.Drawn.IsQuery || each.Level is ConsistencyLevel.StrongRead or ConsistencyLevel.LeaseRead)];
         var pairing = new EventPairing();
         var events = told.Select(each => (At: each.Invoked, Type: EventType.Invoke, Record: each))
-            .Concat(told.Where(each => each.Outcome == Clients.OperationOutcome.Ok).Select(each => (At: each.Completed, Type: EventType.Ok, Record: each)))
-            .Concat(told.Where(each => each.Outcome == Clients.OperationOutcome.Fail).Select(each => (At: each.Completed, Type: EventType.Fail, Record: each)));
+            .Concat(told.Where(each => each.Outcome == Clients.RecordedOutcome.Ok)
+                .Select(each => (At: each.Completed, Type: EventType.Ok, Record: each)))
+            .Concat(told.Where(each => each.Outcome == Clients.RecordedOutcome.Fail)
+                .Select(each => (At: each.Completed, Type: EventType.Fail, Record: each)));
         foreach ((int index, (_, EventType type, OperationRecord record)) in events.OrderBy(each => each.At.Microseconds).Index())
         {
             long number = (long)record.Drawn.Operation;

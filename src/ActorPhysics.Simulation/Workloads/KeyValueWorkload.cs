@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Specifications;
@@ -12,8 +11,7 @@ using Result = ActorPhysics.Core.Specifications.KeyValueSpecification.Result;
 namespace ActorPhysics.Simulation.Workloads;
 
 /// <summary>The built-in ordered map under a few hot keys: puts of unique values, compare-and-sets that expect recent ones, deletes, reads and ranges.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class KeyValueWorkload : SpecifiedWorkload<KeyValueState, Operation, Result>
+internal sealed class KeyValueWorkload : SpecifiedWorkload<KeyValueState, Operation, Result>
 {
     private const int LongestValue = 200;
     private static readonly StateMachineRegistry BuiltIns = StateMachineRegistry.WithBuiltIns();

@@ -5,7 +5,6 @@ using ActorPhysics.Core;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.Requests;
-using OperationOutcome = ActorPhysics.Simulation.Clients.OperationOutcome;
 
 namespace ActorPhysics.Simulation.Workloads;
 
@@ -28,7 +27,7 @@ internal static class OrderJudge
             OperationRecord operation = asked[i];
             var what = (TOperation)operation.Drawn.Operation;
             var process = new ProcessId(operation.Process);
-            calls.Add(operation.Outcome == OperationOutcome.Ok
+            calls.Add(operation.Outcome == RecordedOutcome.Ok
                 ? Call<TOperation, TResult>.Returned(process, what, workload.Decode(what, operation.Status, operation.Result), places[i].Invoked, places[i].Completed)
                 : Call<TOperation, TResult>.Open(process, what, places[i].Invoked));
         }
@@ -52,9 +51,9 @@ internal static class OrderJudge
     {
         var what = (TOperation)operation.Drawn.Operation;
         bool readOnly = workload.Specification.IsReadOnly(what);
-        return operation.Outcome != OperationOutcome.Fail
+        return operation.Outcome != RecordedOutcome.Fail
             && operation.Level is not (ConsistencyLevel.FollowerRead or ConsistencyLevel.Causal or ConsistencyLevel.BoundedStaleness)
-            && (!readOnly || (operation.Outcome == OperationOutcome.Ok && workload.Specification.PartOf(what) is not null));
+            && (!readOnly || (operation.Outcome == RecordedOutcome.Ok && workload.Specification.PartOf(what) is not null));
     }
 
     /// <summary>What happens at one moment counts as concurrent: invocations come before answers.</summary>
@@ -64,7 +63,7 @@ internal static class OrderJudge
         for (int i = 0; i < asked.Count; i++)
         {
             events.Add((asked[i].Invoked, false, i));
-            if (asked[i].Outcome == OperationOutcome.Ok)
+            if (asked[i].Outcome == RecordedOutcome.Ok)
             {
                 events.Add((asked[i].Completed, true, i));
             }
@@ -82,6 +81,6 @@ internal static class OrderJudge
     }
 
     private static TimeSpan LastOf(ConsistencyVerdict.Violated violated, List<OperationRecord> asked) =>
-        violated.Offending.Select(call => asked[call]).Where(operation => operation.Outcome == OperationOutcome.Ok)
+        violated.Offending.Select(call => asked[call]).Where(operation => operation.Outcome == RecordedOutcome.Ok)
             .Select(operation => operation.Completed.SinceBeginning).DefaultIfEmpty(TimeSpan.MaxValue).Max();
 }

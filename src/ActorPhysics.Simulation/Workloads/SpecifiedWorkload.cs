@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Linearizability;
@@ -15,8 +14,7 @@ namespace ActorPhysics.Simulation.Workloads;
 /// <typeparam name="TState">The specification's states.</typeparam>
 /// <typeparam name="TOperation">What is asked.</typeparam>
 /// <typeparam name="TResult">What is answered.</typeparam>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class SpecifiedWorkload<TState, TOperation, TResult> : IWorkload
+internal abstract class SpecifiedWorkload<TState, TOperation, TResult> : IWorkload
     where TState : IEquatable<TState>
     where TOperation : notnull
     where TResult : IEquatable<TResult>

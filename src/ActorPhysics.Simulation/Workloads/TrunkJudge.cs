@@ -4,6 +4,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
@@ -30,7 +31,9 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
 
     public IReadOnlyList<Evidence> Judge()
     {
-        List<OperationRecord> queries = [.. history.Operations.Where(operation => operation.Drawn.IsQuery && operation.Outcome == OperationOutcome.Ok)];
+        List<OperationRecord> queries =
+            [.. history.Operations.Where(
+                operation => operation.Drawn.IsQuery && operation.Outcome == RecordedOutcome.Ok)];
         queries.Sort(static (a, b) => a.Frontier.Index != b.Frontier.Index ? a.Frontier.Index.CompareTo(b.Frontier.Index) : a.Number.CompareTo(b.Number));
         Replay(queries);
         foreach (OperationRecord operation in history.Operations)
@@ -176,13 +179,13 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
         bool executed = _executed.TryGetValue(operation.Number, out (CommandPlace Place, object Result) first);
         switch (operation.Outcome)
         {
-            case OperationOutcome.Fail when executed:
+            case RecordedOutcome.Fail when executed:
                 Add(Symptom.FalseRefusal, InvariantNames.TruthfulRefusal, operation, $"{operation} and yet it took effect at {first.Place}");
                 break;
-            case OperationOutcome.Ok when !executed:
+            case RecordedOutcome.Ok when !executed:
                 Add(Symptom.PhantomAcknowledgement, InvariantNames.TrunkMonotonicity, operation, $"{operation} at {operation.Place}, and the trunk does not hold it");
                 break;
-            case OperationOutcome.Ok:
+            case RecordedOutcome.Ok:
                 JudgeAnswer(operation, first.Place, first.Result);
                 break;
             default:

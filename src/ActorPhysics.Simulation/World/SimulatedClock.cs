@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas;
 
 namespace ActorPhysics.Simulation.World;
 

@@ -1,7 +1,8 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.Runtime;
 
 namespace ActorPhysics.Simulation.World;
 

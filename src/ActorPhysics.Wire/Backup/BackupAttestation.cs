@@ -1,5 +1,5 @@
 using System.Text;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
 
 namespace ActorPhysics.Wire.Backup;
 

@@ -1,6 +1,6 @@
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
 using Proto = ActorPhysics.Wire.Protos.Bft;
@@ -84,15 +84,15 @@ internal static class BftCodec
 
     public static byte[] Encode(QuorumCertificate certificate) => Write(certificate).ToByteArray();
 
-    public static byte[] Encode(CommitProof proof)
+    public static byte[] Encode(ByzantineProof proof)
     {
         Proto.Certificate message = Write(proof.Certificate)!;
         message.KeyChanges.Add(proof.KeyChanges.Select(Write));
         return message.ToByteArray();
     }
 
-    public static CommitProof? DecodeProof(ReadOnlySpan<byte> bytes) =>
-        Decode(Proto.Certificate.Parser, bytes, static proof => new CommitProof(Read(proof), [.. proof.KeyChanges.Select(Read)]));
+    public static ByzantineProof? DecodeProof(ReadOnlySpan<byte> bytes) =>
+        Decode(Proto.Certificate.Parser, bytes, static proof => new ByzantineProof(Read(proof), [.. proof.KeyChanges.Select(Read)]));
 
     public static byte[] Encode(CommittedBlock entry) => Write(entry).ToByteArray();
 
@@ -165,7 +165,8 @@ internal static class BftCodec
 
     private static Proto.Statement Write(Statement statement) => new() { Kind = (uint)statement.Kind, View = statement.View, Index = statement.Index, Digest = Write(statement.Digest) };
 
-    private static Proto.Vote Write(Vote vote) => new() { Statement = Write(vote.Statement), Author = vote.Author.Value, Signature = Wrap(vote.Signature) };
+    private static Proto.Vote Write(BftVote vote) =>
+        new() { Statement = Write(vote.Statement), Author = vote.Author.Value, Signature = Wrap(vote.Signature) };
 
     private static Proto.Certificate? Write(QuorumCertificate? certificate) => certificate is null ? null
         : new() { Statement = Write(certificate.Statement), Votes = { certificate.Votes.Select(vote => new Proto.Vote { Author = vote.Author.Value, Signature = Wrap(vote.Signature) }) } };
@@ -201,13 +202,14 @@ internal static class BftCodec
     private static Statement Read(Proto.Statement? statement) => statement is not { Kind: <= byte.MaxValue } ? throw Malformed()
         : new((StatementKind)statement.Kind, statement.View, statement.Index, Digest.Read(statement.Digest.Span));
 
-    private static Vote Read(Proto.Vote? vote) => vote is null ? throw Malformed() : new(Read(vote.Statement), new NodeId(vote.Author), ReadSignature(vote.Signature));
+    private static BftVote Read(Proto.Vote? vote) => vote is null ? throw Malformed()
+        : new(Read(vote.Statement), new NodeId(vote.Author), ReadSignature(vote.Signature));
 
     private static QuorumCertificate Read(Proto.Certificate? certificate)
     {
         Statement statement = Read(certificate?.Statement);
         return certificate!.Votes.Count > Core.Quorums.MemberSet.Capacity ? throw Malformed()
-            : new(statement, [.. certificate.Votes.Select(vote => new Vote(statement, new NodeId(vote.Author), ReadSignature(vote.Signature)))]);
+            : new(statement, [.. certificate.Votes.Select(vote => new BftVote(statement, new NodeId(vote.Author), ReadSignature(vote.Signature)))]);
     }
 
     private static SignedRequest Read(Proto.Request request) => request.Signature.IsEmpty ? throw Malformed()

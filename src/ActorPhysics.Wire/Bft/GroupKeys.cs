@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Wire.Bft;

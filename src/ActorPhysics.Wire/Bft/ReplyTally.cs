@@ -1,9 +1,9 @@
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
 
 namespace ActorPhysics.Wire.Bft;
 
 /// <summary>One member's results for one request.</summary>
-internal sealed record SignedReply(Vote Vote, ReadOnlyMemory<byte> Results, QuorumCertificate Commit)
+internal sealed record SignedReply(BftVote Vote, ReadOnlyMemory<byte> Results, QuorumCertificate Commit)
 {
     /// <summary>All that the member knows. They prove themselves, so its signature does not cover them.</summary>
     public CommittedBlock[] KeyChanges { get; init; } = [];
@@ -13,7 +13,7 @@ internal sealed record SignedReply(Vote Vote, ReadOnlyMemory<byte> Results, Quor
 }
 
 /// <summary>A commit certificate, with the key changes that lead from the founding keys to its signers.</summary>
-internal sealed record CommitProof(QuorumCertificate Certificate, CommittedBlock[] KeyChanges);
+internal sealed record ByzantineProof(QuorumCertificate Certificate, CommittedBlock[] KeyChanges);
 
 /// <summary>Collects the replies to one request until f + 1 members have signed the same results.</summary>
 internal sealed class ReplyTally(BftGroup group, SignedRequest request)
@@ -54,7 +54,7 @@ internal sealed class ReplyTally(BftGroup group, SignedRequest request)
         return equal.Count < Group.WeakQuorumSize ? null : equal.Find(known => Group.IsValid(known.Commit, StatementKind.Commit, IsInAll));
 
         // One of these members is honest and has checked its own certificate.
-        bool IsInAll(Vote signed) => equal.TrueForAll(known => Array.Exists(
+        bool IsInAll(BftVote signed) => equal.TrueForAll(known => Array.Exists(
             known.Commit.Votes, other => (other.Statement, other.Author) == (signed.Statement, signed.Author) && other.Signature.Span.SequenceEqual(signed.Signature.Span)));
     }
 }

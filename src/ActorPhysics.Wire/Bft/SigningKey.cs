@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
 
 namespace ActorPhysics.Wire.Bft;
 

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Wire.Buffers;
 
 /// <summary>
 /// Memory for batches, which live as long as the log. A collector that expects new objects to die would copy each of them twice, and everybody would wait for that; so all but small
 /// ones are made where nothing is moved.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LogMemory
+internal static class LogMemory
 {
     private const int SmallBytes = 4096;
 

@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Wire.Buffers;
 
@@ -8,7 +8,7 @@ namespace ActorPhysics.Wire.Buffers;
 /// time. Spans and memories that it hands out are valid until the next write or <see cref="Dispose"/>; whoever passes one to a pending
 /// I/O operation leaves the buffer alone until that operation has ended, or the pool gives its array to somebody else.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 {
     private const int SmallestBytes = 256;
@@ -157,7 +157,7 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 }
 
 /// <summary>A buffer would outgrow its bound: its owner should have stopped accepting work earlier.</summary>
-public sealed class BufferLimitException(long maxBytes, long neededBytes)
+internal sealed class BufferLimitException(long maxBytes, long neededBytes)
     : Exception($"The buffer's bound is {maxBytes} bytes and {neededBytes} are needed.")
 {
     public long MaxBytes { get; } = maxBytes;

@@ -1,7 +1,8 @@
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Protocol.Causal;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Causal;

@@ -8,7 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Certificates;
 
 /// <summary>The proof that a reply carries: encoded once for all replies that it covers, decoded and proven again only by clients who ask.</summary>
-public static class ProofCodec
+internal static class ProofCodec
 {
     public static ReadOnlyMemory<byte> Encode(CommitCertificate certificate, EpochRuns runs)
     {

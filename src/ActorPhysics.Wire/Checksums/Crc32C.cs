@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
@@ -9,7 +9,7 @@ namespace ActorPhysics.Wire.Checksums;
 /// The Castagnoli checksum (CRC-32C, RFC 3720 appendix B.4) that guards frames, journal records and snapshots: processors compute it in
 /// hardware. <c>default</c> is the checksum of no bytes, so appending to it starts a new one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct Crc32C(uint Value)
 {
     // Three lanes fit in a page of the journal.

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Protobuf;
@@ -9,7 +9,7 @@ namespace ActorPhysics.Wire.Commands;
 /// Builds an entry's payload: message CommandBatch { repeated Command commands = 1; }. Payloads are copied as they came.
 /// Reused batch after batch; what it hands out is valid until <see cref="Clear"/> or <see cref="Take()"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class CommandBatchWriter
 {
     internal const int CommandField = 1;

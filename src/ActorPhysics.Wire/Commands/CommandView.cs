@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Protobuf;
@@ -7,7 +6,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Commands;
 
 /// <summary>One command as its client encoded it: client.proto's <c>Command</c>. The payload lies in the buffer that was read.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly ref struct CommandView
 {
     // Part of the encoded kind, so that an older build halts at such a command. It would skip a field, and vote differently.
@@ -37,7 +36,7 @@ public readonly ref struct CommandView
     internal bool RenewsSalt { get; init; }
 
     /// <summary>The nonce of an open command.</summary>
-    public SessionNonce Nonce => new(Session.Value);
+    internal SessionNonce Nonce => new(Session.Value);
 
     /// <summary>
     /// Reads one encoded command. Unknown fields are passed over, as in all Protocol Buffers messages; an unknown kind is refused, because
@@ -93,7 +92,7 @@ public readonly ref struct CommandView
     public void WriteTo(IBufferWriter<byte> output) => ProtoEncoding.Append<Requests.StructEncoders, CommandView>(output, this);
 
     /// <summary>The command as fields of client.proto's <c>Command</c>.</summary>
-    public sealed class Encoder : IProtoEncoder<CommandView>
+    internal sealed class Encoder : IProtoEncoder<CommandView>
     {
         private Encoder()
         {

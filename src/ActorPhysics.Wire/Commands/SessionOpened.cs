@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Protobuf;
 
@@ -11,7 +11,7 @@ namespace ActorPhysics.Wire.Commands;
 /// <param name="Session">Names the session in the client's further commands.</param>
 /// <param name="WindowCommands">A sequence may be at most this far ahead of the completed-through mark.</param>
 /// <param name="IdleTimeoutMs">The session expires after that much log time without a command or keep-alive.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct SessionOpened(SessionId Session, uint WindowCommands, ulong IdleTimeoutMs)
 {
     public static bool TryRead(ReadOnlySpan<byte> encoded, out SessionOpened opened)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Core.Assignments;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Certificates;

@@ -1,6 +1,6 @@
+using ActorPhysics.Core.Assignments;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Space;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Protobuf;
@@ -14,7 +13,7 @@ namespace ActorPhysics.Wire.ControlPlane;
 /// Commands, queries and snapshots are refused when they carry anything that this version does not know, even a single field: a replica that decided about
 /// the half that it understands would part from those that understand the whole. Results and answers of a newer version are read without what is new in them.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public static class ConfigCodec
 {
     /// <summary>Room for a space that is founded with some ten thousand keys between its shards.</summary>
@@ -36,7 +35,7 @@ public static class ConfigCodec
         return ConfigCommandMapping.ToMessage(command).ToByteArray();
     }
 
-    public static byte[] Encode(ConfigResult result)
+    internal static byte[] Encode(ConfigResult result)
     {
         ArgumentNullException.ThrowIfNull(result);
         return ConfigAnswerMapping.ToMessage(result).ToByteArray();
@@ -54,7 +53,7 @@ public static class ConfigCodec
         return ConfigAnswerMapping.ToMessage(answer).ToByteArray();
     }
 
-    public static byte[] Encode(ConfigParts parts)
+    internal static byte[] Encode(ConfigParts parts)
     {
         ArgumentNullException.ThrowIfNull(parts);
         return ConfigRecordMapping.ToMessage(parts).ToByteArray();
@@ -64,7 +63,7 @@ public static class ConfigCodec
     public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConfigCommand? command, [NotNullWhen(false)] out string? refusal) =>
         TryRead(bytes, MaxCommandBytes, Protos.Config.ConfigCommand.Parser, Newer.Refused, ConfigCommandMapping.FromMessage, out command, out refusal);
 
-    public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConfigResult? result, [NotNullWhen(false)] out string? refusal) =>
+    internal static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConfigResult? result, [NotNullWhen(false)] out string? refusal) =>
         TryRead(bytes, MaxResultBytes, Protos.Config.ConfigResult.Parser, Newer.Ignored, ConfigAnswerMapping.FromMessage, out result, out refusal);
 
     public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConfigQuery? query, [NotNullWhen(false)] out string? refusal) =>
@@ -73,8 +72,8 @@ public static class ConfigCodec
     public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConfigAnswer? answer, [NotNullWhen(false)] out string? refusal) =>
         TryRead(bytes, MaxAnswerBytes, Protos.Config.ConfigAnswer.Parser, Newer.Ignored, ConfigAnswerMapping.FromMessage, out answer, out refusal);
 
-    /// <summary>Reads a snapshot's parts, each for itself. Whether they are one state is for <see cref="ConfigState.TryRestore"/> to say.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConfigParts? parts, [NotNullWhen(false)] out string? refusal) =>
+    /// <summary>Reads a snapshot's parts, each for itself. Whether they are one state is for <c>ConfigState.TryRestore</c> to say.</summary>
+    internal static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ConfigParts? parts, [NotNullWhen(false)] out string? refusal) =>
         TryRead(bytes, MaxPartsBytes, Protos.Config.ConfigParts.Parser, Newer.Refused, ConfigRecordMapping.FromMessage, out parts, out refusal);
 
     /// <summary>What becomes of fields that this version does not know.</summary>

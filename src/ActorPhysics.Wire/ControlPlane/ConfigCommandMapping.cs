@@ -1,4 +1,5 @@
-using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Core.Assignments;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Space;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace ActorPhysics.Wire.Frames;
 
 /// <summary>Why bytes are not a frame. After any of these the stream has no trustworthy frame boundary left: close the connection.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum FrameFault
+internal enum FrameFault
 {
     /// <summary>Nothing is wrong.</summary>
     None = 0,
@@ -24,7 +21,6 @@ public enum FrameFault
 
 /// <summary>The bounds of a connection's frames.</summary>
 /// <param name="MaxBodyBytes">The longest body accepted or written, in bytes.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct FrameLimits(int MaxBodyBytes)
 {
     private const int SupportedBodyBytes = 1 << 30;

@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Wire.Checksums;
 
 namespace ActorPhysics.Wire.Frames;
 
 /// <summary>What a frame's body is. Numbers are never reused; additions are negotiated by the version in the handshake.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum FrameKind : byte
 {
     /// <summary>Not a frame; a reader refuses it.</summary>
@@ -37,7 +36,7 @@ public enum FrameKind : byte
 /// The twelve bytes before a frame's body, little-endian: <c>u32 bodyBytes, u32 crc32c, u8 kind, u8 version, u16 reserved = 0</c>. The
 /// checksum covers the last four header bytes and the body. A wrong length is not covered, but is bounded, and makes the checksum fail.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct FrameHeader(int BodyBytes, Crc32C Checksum, FrameKind Kind, byte Version, ushort Reserved)
 {
     /// <summary>The size of an encoded header.</summary>

@@ -1,14 +1,11 @@
-using System.ComponentModel;
 using ActorPhysics.Wire.Buffers;
 
 namespace ActorPhysics.Wire.Frames;
 
 /// <summary>One received frame. The body lies in the reader's buffer and is valid until the reader next receives or is disposed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Frame(FrameKind Kind, ReadOnlyMemory<byte> Body);
 
 /// <summary>What <see cref="FrameReader.TryRead"/> found.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum FrameReadResult
 {
     /// <summary>A whole frame; ask again, there may be more.</summary>
@@ -26,7 +23,6 @@ public enum FrameReadResult
 /// frames are taken with <see cref="TryRead"/> until it needs more. Memory follows the bytes that have arrived, never the length that a
 /// header claims, and is bounded by one frame of the longest allowed kind plus one receive. One thread at a time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FrameReader : IDisposable
 {
     private const int ReceiveBytes = 16 * 1024;
@@ -43,7 +39,7 @@ public sealed class FrameReader : IDisposable
     }
 
     /// <summary>What made the stream malformed; <see cref="FrameFault.None"/> as long as it is sound.</summary>
-    public FrameFault Fault { get; private set; }
+    internal FrameFault Fault { get; private set; }
 
     /// <summary>Bytes received and not yet given out as a frame. Not zero at the end of the stream means that a frame was cut short.</summary>
     public int PendingBytes => _input.Count - _readBytes;

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Wire.Buffers;
 
 namespace ActorPhysics.Wire.Frames;
@@ -7,7 +7,7 @@ namespace ActorPhysics.Wire.Frames;
 /// Appends frames to an output buffer. The body is written straight into the buffer between <see cref="Begin"/> and <see cref="End"/>,
 /// so that a batch of messages costs one header and no copy. One thread at a time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class FrameWriter(PooledBuffer output, FrameLimits limits)
 {
     // A receiver starts on a frame when it has the whole: larger batches would make it wait without saving anything.

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
@@ -7,7 +6,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Handshake;
 
 /// <summary>Why a connection is closed on purpose.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public enum GoodbyeReason
 {
     /// <summary>Not said, or by a newer speaker in a way that this version does not know.</summary>
@@ -27,7 +26,7 @@ public enum GoodbyeReason
 /// <summary>The last words on a connection.</summary>
 /// <param name="Reason">What the other side can act upon.</param>
 /// <param name="Detail">One line for its log, at most <see cref="MaxDetailBytes"/> long.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed record Goodbye(GoodbyeReason Reason, string Detail)
 {
     public const int MaxDetailBytes = 1024;

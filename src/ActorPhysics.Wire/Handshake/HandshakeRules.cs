@@ -1,10 +1,10 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Wire.Handshake;
 
 /// <summary>What a side concludes from the other's hello: the version to speak, or the goodbye to send before closing.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public abstract record HandshakeVerdict
 {
     private HandshakeVerdict()
@@ -12,14 +12,14 @@ public abstract record HandshakeVerdict
     }
 
     /// <summary>Both speak <paramref name="Version"/> from here on.</summary>
-    public sealed record Accepted(ProtocolVersion Version) : HandshakeVerdict;
+    internal sealed record Accepted(ProtocolVersion Version) : HandshakeVerdict;
 
     /// <summary>The connection is closed after <paramref name="Goodbye"/>.</summary>
     public sealed record Refused(Goodbye Goodbye) : HandshakeVerdict;
 }
 
 /// <summary>The one gateway for hellos; both sides of a connection apply it (docs/design/loops-and-transport.md, mixed versions: pitfall 68).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public static class HandshakeRules
 {
     /// <summary>Judges the other side's hello.</summary>

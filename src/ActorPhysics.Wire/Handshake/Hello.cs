@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
@@ -15,14 +14,12 @@ public readonly record struct ClusterId(ulong Value)
 }
 
 /// <summary>One run of a process, drawn at random when it starts: tells a restarted peer from a reconnected one. <c>default</c> is "not said".</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProcessRun(ulong Value)
 {
     public override string ToString() => Value.ToString("x16", System.Globalization.CultureInfo.InvariantCulture);
 }
 
 /// <summary>A version of everything inside frames: messages, their meaning, their order. <c>default</c> precedes the first.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProtocolVersion(uint Value) : IComparable<ProtocolVersion>
 {
     public int CompareTo(ProtocolVersion other) => Value.CompareTo(other.Value);
@@ -30,7 +27,6 @@ public readonly record struct ProtocolVersion(uint Value) : IComparable<Protocol
 }
 
 /// <summary>The versions that a program understands, both ends included.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct VersionRange(ProtocolVersion Lowest, ProtocolVersion Highest)
 {
     /// <summary>What this build speaks. A build understands its own version and the one before.</summary>
@@ -59,7 +55,6 @@ public readonly record struct VersionRange(ProtocolVersion Lowest, ProtocolVersi
 /// <param name="Run">The speaker's process run.</param>
 /// <param name="Software">Product and version, by which a node that is too old is refused.</param>
 /// <param name="MaxBodyBytes">The longest frame body that the speaker accepts.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Hello(
     VersionRange Versions,
     ClusterId Cluster,

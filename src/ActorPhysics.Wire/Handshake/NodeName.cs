@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using System.Globalization;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Wire.Handshake;
 
 /// <summary>The name that a node's certificate must prove, so that whoever presents it is that node and no other.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeName
+internal static class NodeName
 {
     /// <summary><c>node-7.00000000000000c1</c>, say.</summary>
     public const string DefaultPattern = "node-{node}.{cluster}";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -11,8 +10,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Journal;
 
 /// <summary>The recovery of a group as bytes: in the journal, in a node's list of replicas, and told from node to node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RecoveryCodec
+internal static class RecoveryCodec
 {
     public static byte[] Encode(GroupRecovery recovery)
     {

@@ -1,11 +1,5 @@
-using System.Diagnostics.CodeAnalysis;
-using System.Text.Unicode;
-using ActorPhysics.Serialization;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Protos.Streams;
-using Google.Protobuf;
-using Operation = ActorPhysics.Wire.Protos.Entities.EntityRequest.OperationOneofCase;
 
 namespace ActorPhysics.Wire.Machines;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 
 namespace ActorPhysics.Wire.Machines;
 

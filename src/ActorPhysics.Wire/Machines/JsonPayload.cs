@@ -1,5 +1,6 @@
 using System.Text.Json;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
+using ActorPhysics.Serialization.Snapshots;
 
 namespace ActorPhysics.Wire.Machines;
 
@@ -8,7 +9,7 @@ namespace ActorPhysics.Wire.Machines;
 /// collection whose order is that of hashes. Such an order differs from process to process and from a restored replica to one that was
 /// never restarted; equal states would have unequal bytes, and a machine that walks the collection would part its replica from the others.
 /// </summary>
-public static class JsonPayload
+internal static class JsonPayload
 {
     /// <summary>
     /// For commands and queries: members that the type lacks, duplicate members, missing required ones and nulls where none may be are

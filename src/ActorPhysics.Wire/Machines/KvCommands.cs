@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Wire.Protobuf;
@@ -9,6 +10,7 @@ namespace ActorPhysics.Wire.Machines;
 /// Encodes commands for the <c>kv</c> machine. Reads are commands too, for those who want them in the log; as queries they are cheaper.
 /// The limits of <see cref="KvLimits"/> are checked here, before anything is sent.
 /// </summary>
+[Experimental("APINTERNAL")]
 public static class KvCommands
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -46,7 +48,8 @@ public static class KvCommands
     public static byte[] Range(string from = "", string to = "", string prefix = "", int limit = 0) => KvQueries.Range(from, to, prefix, limit);
 
     /// <summary>Encodes any request into a buffer of the caller's.</summary>
-    public static void Write(IBufferWriter<byte> output, in KvRequest request) => ProtoEncoding.Append<KvRequest.Encoder, KvRequest>(output, request);
+    internal static void Write(IBufferWriter<byte> output, in KvRequest request) =>
+        ProtoEncoding.Append<KvRequest.Encoder, KvRequest>(output, request);
 
     private static byte[] NumberBytes(long number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 

@@ -6,7 +6,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Machines;
 
 /// <summary>What is asked of the <c>kv</c> machine; the numbers are the fields of machines.proto's <c>KvRequest</c>.</summary>
-public enum KvOperation
+internal enum KvOperation
 {
     None = 0,
     Put = 1,
@@ -18,7 +18,7 @@ public enum KvOperation
 }
 
 /// <summary>One request to the <c>kv</c> machine, a command or a query; the spans lie in the buffer that was read.</summary>
-public readonly ref struct KvRequest
+internal readonly ref struct KvRequest
 {
     public KvOperation Operation { get; init; }
 

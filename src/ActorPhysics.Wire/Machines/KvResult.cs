@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Text;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
@@ -119,8 +118,7 @@ public sealed class KvResult
 }
 
 /// <summary>Encodes the <c>kv</c> machine's results; used by the machine itself.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KvResults
+internal static class KvResults
 {
     private const int ItemField = 5;
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
@@ -7,8 +6,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Machines;
 
 /// <summary>What is asked of the <c>register</c> machine; the numbers are the fields of machines.proto's <c>RegisterRequest</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RegisterOperation
+internal enum RegisterOperation
 {
     None = 0,
     Write = 1,
@@ -17,8 +15,7 @@ public enum RegisterOperation
 }
 
 /// <summary>One request to the <c>register</c> machine, a command or (for a read) a query.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct RegisterRequest
+internal readonly ref struct RegisterRequest
 {
     /// <summary>A register's value has 0 to this many bytes.</summary>
     public const int MaxValueBytes = 1024 * 1024;
@@ -102,7 +99,7 @@ public readonly ref struct RegisterRequest
 }
 
 /// <summary>Encodes commands and the query of the <c>register</c> machine.</summary>
-public static class RegisterCommands
+internal static class RegisterCommands
 {
     /// <exception cref="ArgumentException">The value is too long; so for all methods.</exception>
     public static byte[] Write(ReadOnlySpan<byte> value) => Encode(new RegisterRequest { Operation = RegisterOperation.Write, Value = value });
@@ -126,7 +123,7 @@ public static class RegisterCommands
 }
 
 /// <summary>How the <c>register</c> machine answered; the numbers are those of machines.proto.</summary>
-public enum RegisterOutcome
+internal enum RegisterOutcome
 {
     None = 0,
     Stored = 1,
@@ -140,7 +137,7 @@ public enum RegisterOutcome
 /// <param name="Outcome">How.</param>
 /// <param name="Version">The last write; <c>default</c> when nothing was written yet.</param>
 /// <param name="Value">The value that was found; null when nothing was written yet, and after a write that took effect.</param>
-public sealed record RegisterResult(RegisterOutcome Outcome, ValueVersion Version, ReadOnlyMemory<byte>? Value)
+internal sealed record RegisterResult(RegisterOutcome Outcome, ValueVersion Version, ReadOnlyMemory<byte>? Value)
 {
     /// <summary>Reads a result; the bytes are copied. Null when they are none.</summary>
     public static RegisterResult? Read(ReadOnlySpan<byte> encoded)

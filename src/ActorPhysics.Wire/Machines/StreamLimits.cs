@@ -1,7 +1,7 @@
 namespace ActorPhysics.Wire.Machines;
 
 /// <summary>The limits of the built-in <c>stream</c> machine.</summary>
-public static class StreamLimits
+internal static class StreamLimits
 {
     /// <summary>Of a stream's name, a consumer's name, a tag and a blob's key, in UTF-8.</summary>
     public const int MaxNameBytes = 1024;

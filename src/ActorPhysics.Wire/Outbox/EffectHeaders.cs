@@ -1,6 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Wire.Outbox;
 
 /// <summary>The HTTP headers that travel with an effect.</summary>
+[Experimental("APINTERNAL")]
 public static class EffectHeaders
 {
     /// <summary>Names the effect: the same in every attempt, whoever makes it.</summary>

@@ -1,6 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace ActorPhysics.Wire.Outbox;
 
 /// <summary>What the HTTP status of a delivery means, for sender and receiver alike.</summary>
+[Experimental("APINTERNAL")]
 public static class EffectStatus
 {
     /// <summary>

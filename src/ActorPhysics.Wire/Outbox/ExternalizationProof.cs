@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -12,7 +12,7 @@ namespace ActorPhysics.Wire.Outbox;
 /// An <see cref="ExternalizationCertificate"/> as it travels to a receiver: its evidence, and the configuration that it was proven under. Who reads it proves it
 /// again. That the configuration is the group's own is for the receiver to know: by the authenticated connection, or from a list of its own.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public static class ExternalizationProof
 {
     public static byte[] Encode(ExternalizationCertificate certificate, GroupConfiguration configuration)

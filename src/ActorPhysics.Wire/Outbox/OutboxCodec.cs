@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
@@ -8,8 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Outbox;
 
 /// <summary>The commands for a group's outbox, and what a node says of it (outbox.proto). Reading yields false for what is no such message.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class OutboxCodec
+internal static class OutboxCodec
 {
     public static byte[] Encode(OutboxOrder order)
     {
@@ -75,7 +74,7 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
     public const int MostEffects = 1000;
 
     /// <summary>The queues that hold something, or were paused or resumed by name. Empty from a node of release 0.3.0 or earlier.</summary>
-    public ImmutableArray<QueueStatus> Queues { get; init; } = [];
+    internal ImmutableArray<QueueStatus> Queues { get; init; } = [];
 
     /// <summary>Whether every queue is paused, as after <c>restore --hold</c>, except those that <see cref="OwedQueues"/> shows as running.</summary>
     public bool IsHeld => Paused.ByDefault;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace ActorPhysics.Wire.Protobuf;
@@ -10,8 +9,7 @@ namespace ActorPhysics.Wire.Protobuf;
 /// wire type than asked for included, makes the reader <see cref="Failed"/> and ends the visit; values read after that are zero.
 /// Groups are refused. Nested messages are visited by the caller's own code, so nesting is as deep as that code is.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
+internal ref struct ProtoReader(ReadOnlySpan<byte> bytes)
 {
     private const int TagTypeBits = 3;
     private const int LongestVarintBytes = 10;
@@ -257,8 +255,7 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
 }
 
 /// <summary>How a field's value is laid out; the low three bits of its tag.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum WireType
+internal enum WireType
 {
     Varint = 0,
     Fixed64 = 1,

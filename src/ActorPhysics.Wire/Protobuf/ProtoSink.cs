@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -12,8 +11,7 @@ namespace ActorPhysics.Wire.Protobuf;
 /// first to learn the length that precedes a nested message, then to write it; the two can therefore never disagree. As in proto3, a
 /// scalar or bytes field that has its default value is omitted.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IProtoSink
+internal interface IProtoSink
 {
     /// <summary>A varint field, omitted when zero.</summary>
     void UInt64(int field, ulong value);
@@ -40,8 +38,7 @@ public interface IProtoSink
 }
 
 /// <summary>How a <typeparamref name="TMessage"/> becomes fields. An encoder that is a struct gets code of its own, and is faster.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IProtoEncoder<TMessage>
+internal interface IProtoEncoder<TMessage>
     where TMessage : allows ref struct
 {
     static abstract void Encode<TSink>(ref TSink sink, in TMessage message)
@@ -49,8 +46,7 @@ public interface IProtoEncoder<TMessage>
 }
 
 /// <summary>Counts the bytes that an encoder would write.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct ProtoCounter : IProtoSink
+internal struct ProtoCounter : IProtoSink
 {
     /// <summary>The bytes counted so far.</summary>
     public int Bytes { get; private set; }
@@ -94,8 +90,7 @@ public struct ProtoCounter : IProtoSink
 }
 
 /// <summary>Writes fields into a span that is known to be long enough: the counter said so.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
+internal ref struct ProtoWriter(Span<byte> destination) : IProtoSink
 {
     private const int TagTypeBits = 3;
     private const int MaxMovedBytes = 2048;
@@ -226,8 +221,7 @@ public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
 }
 
 /// <summary>Sizes of encoded fields, in bytes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ProtoSize
+internal static class ProtoSize
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Tag(int field) => (uint)field < 16 ? 1 : Varint((ulong)field << 3);
@@ -250,8 +244,7 @@ public static class ProtoSize
 }
 
 /// <summary>Puts encoded messages into buffers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ProtoEncoding
+internal static class ProtoEncoding
 {
     /// <summary>Appends a message.</summary>
     public static void Append<TEncoder, TMessage>(IBufferWriter<byte> output, in TMessage message)

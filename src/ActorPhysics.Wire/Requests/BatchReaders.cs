@@ -1,10 +1,10 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Wire.Protobuf;
 
 namespace ActorPhysics.Wire.Requests;
 
 /// <summary>Visits the requests of a frame's body. Look at <see cref="Failed"/> once <see cref="TryNext"/> has returned false.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public ref struct ClientRequestBatchReader(ReadOnlySpan<byte> body)
 {
     private ProtoReader _fields = new(body);
@@ -40,7 +40,7 @@ public ref struct ClientRequestBatchReader(ReadOnlySpan<byte> body)
 /// Visits the responses of a frame's body and remembers its proofs. One instance serves a connection: <see cref="Start"/> begins the next
 /// frame. Look at <see cref="Failed"/> once <see cref="TryNext"/> has returned false.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class ClientResponseBatchReader
 {
     private readonly List<Proof> _proofs = [];

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Protobuf;
@@ -9,7 +9,7 @@ namespace ActorPhysics.Wire.Requests;
 /// Collects requests into frames of one connection. A frame stays open until <see cref="Flush"/>, or until it is full enough, so that
 /// what is written between two flushes shares a header and a system call.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class ClientRequestBatch(FrameWriter frames)
 {
     private const int RequestsField = 1;
@@ -26,7 +26,7 @@ public sealed class ClientRequestBatch(FrameWriter frames)
     /// <summary>Appends a request of a kind that has its own encoder.</summary>
     /// <param name="envelope">The request; its operation is ignored.</param>
     /// <param name="operation">What it asks for.</param>
-    public void Add<TEncoder, TOperation>(in ClientRequest envelope, in TOperation operation)
+    internal void Add<TEncoder, TOperation>(in ClientRequest envelope, in TOperation operation)
         where TEncoder : IProtoEncoder<TOperation>
         where TOperation : allows ref struct
     {
@@ -66,7 +66,7 @@ public sealed class ClientRequestBatch(FrameWriter frames)
 /// Collects responses into frames of one connection. A proof is written once per frame and shared by the responses that came under it:
 /// a batch that commits together is acknowledged together.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class ClientResponseBatch(FrameWriter frames)
 {
     private const int ProofsField = 1;

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
 
@@ -8,7 +8,7 @@ namespace ActorPhysics.Wire.Requests;
 /// One request as it lies in a frame, or is about to. It borrows the bytes of its operation, so it cannot outlive them: whoever queues
 /// the request copies <see cref="Operation"/>. Only the envelope is checked here; the operation's own reader checks the rest.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly ref struct ClientRequest
 {
     public RequestId RequestId { get; init; }
@@ -81,7 +81,7 @@ public readonly ref struct ClientRequest
     }
 
     /// <summary>The request as fields of client.proto's <c>ClientRequest</c>.</summary>
-    public sealed class Encoder : IProtoEncoder<ClientRequest>
+    internal sealed class Encoder : IProtoEncoder<ClientRequest>
     {
         private Encoder()
         {

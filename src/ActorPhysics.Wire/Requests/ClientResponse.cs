@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
 
@@ -8,7 +8,7 @@ namespace ActorPhysics.Wire.Requests;
 /// One response as it lies in a frame, or is about to. It borrows its bytes, so it cannot outlive them. <c>default</c> answers request 0
 /// with an empty success.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public ref struct ClientResponse
 {
     public RequestId RequestId { readonly get; init; }
@@ -73,7 +73,7 @@ public ref struct ClientResponse
     }
 
     /// <summary>The response as fields of client.proto's <c>ClientResponse</c>.</summary>
-    public sealed class Encoder : IProtoEncoder<ClientResponse>
+    internal sealed class Encoder : IProtoEncoder<ClientResponse>
     {
         private Encoder()
         {
@@ -208,8 +208,7 @@ public ref struct ClientResponse
 }
 
 /// <summary>A coordinate as fields of client.proto's <c>EntryCoordinate</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CoordinateEncoder : IProtoEncoder<Coordinate>
+internal sealed class CoordinateEncoder : IProtoEncoder<Coordinate>
 {
     private CoordinateEncoder()
     {

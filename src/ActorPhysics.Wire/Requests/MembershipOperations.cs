@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Unicode;
@@ -15,8 +14,7 @@ namespace ActorPhysics.Wire.Requests;
 /// <summary>Asks the leader of a group to change who belongs to it.</summary>
 /// <param name="Expected">The ConfigEpoch that the asker has seen; the change is refused when the newest configuration is another one.</param>
 /// <param name="Target">Who belongs to the group at the end. Whether it can be reached is for the group to say.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ChangeMembershipOperation(ConfigEpoch Expected, MembershipTarget Target)
+internal sealed record ChangeMembershipOperation(ConfigEpoch Expected, MembershipTarget Target)
 {
     /// <summary>Reads the operation; false when it is malformed, or its target is unknown to this version.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ChangeMembershipOperation? change)
@@ -61,8 +59,7 @@ public sealed record ChangeMembershipOperation(ConfigEpoch Expected, MembershipT
 /// <param name="Replica">The replica.</param>
 /// <param name="Charter">What the group is, for a node whose settings do not name it; null where the node knows it already.</param>
 /// <param name="Incarnation">The one that the group is in; <c>default</c> when the asker does not say, as before there was a field for it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct HostReplicaOperation(ReplicaId Replica, GroupCharter? Charter = null, GroupIncarnation Incarnation = default)
+internal readonly record struct HostReplicaOperation(ReplicaId Replica, GroupCharter? Charter = null, GroupIncarnation Incarnation = default)
 {
     /// <summary>Reads the operation; false, with the reason, when it is malformed, names no replica, or has a charter that cannot be.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out HostReplicaOperation host, [NotNullWhen(false)] out string? refusal)
@@ -120,8 +117,7 @@ public readonly record struct HostReplicaOperation(ReplicaId Replica, GroupChart
 /// </summary>
 /// <param name="Incarnation">The group that is meant.</param>
 /// <param name="Reason">One sentence for people.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct RetireGroupOperation(GroupIncarnation Incarnation, string Reason)
+internal readonly record struct RetireGroupOperation(GroupIncarnation Incarnation, string Reason)
 {
     /// <summary>The longest reason.</summary>
     public const int MostReasonBytes = 1024;
@@ -164,8 +160,7 @@ public readonly record struct RetireGroupOperation(GroupIncarnation Incarnation,
 }
 
 /// <summary>Tells a node to delete what it keeps of a retired replica.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct DiscardReplicaOperation(ReplicaId Replica)
+internal readonly record struct DiscardReplicaOperation(ReplicaId Replica)
 {
     /// <summary>Reads the operation; false when it is malformed or names no replica.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out DiscardReplicaOperation discard)

@@ -1,14 +1,14 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Fitness;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Assignments;
-using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Protocol.Fitness;
-using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Certificates;
@@ -129,7 +129,7 @@ public sealed record GroupStatus(
     public ReplicaId HighestReplicaHere { get; init; }
 
     /// <summary>What the group owns of its space, as the node's own replica has applied it; null for a group outside of any space.</summary>
-    public KeyOwnership? Ownership { get; init; }
+    internal KeyOwnership? Ownership { get; init; }
 
     /// <summary>Of the newest snapshot and the entries kept, on this node: what a new replica is sent, at most.</summary>
     public ulong SizeBytes { get; init; }

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Protobuf;
@@ -6,8 +6,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Requests;
 
 /// <summary>A query of the state machine at a level of consistency. It borrows the query's bytes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct ReadOperation
+internal readonly ref struct ReadOperation
 {
     public ReadOnlySpan<byte> Query { get; init; }
 
@@ -86,7 +85,7 @@ public readonly ref struct ReadOperation
 
 /// <summary>Asks a node what it knows of its groups; the answer's result is an encoded <see cref="NodeStatus"/>.</summary>
 /// <param name="WithStateHash">Whether to hash each applied state, which costs time in proportion to it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct StatusOperation(bool WithStateHash)
 {
     /// <summary>The encoded operation that a diagnosis sends.</summary>
@@ -125,7 +124,7 @@ public readonly record struct StatusOperation(bool WithStateHash)
     }
 
     /// <summary>The operation as fields of client.proto's <c>Status</c>.</summary>
-    public sealed class Encoder : IProtoEncoder<StatusOperation>
+    internal sealed class Encoder : IProtoEncoder<StatusOperation>
     {
         private Encoder()
         {
@@ -142,8 +141,7 @@ public readonly record struct StatusOperation(bool WithStateHash)
 }
 
 /// <summary>Asks the leader of a group to hand over to the replica on <paramref name="Target"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct TransferOperation(NodeId Target)
+internal readonly record struct TransferOperation(NodeId Target)
 {
     /// <summary>Reads the operation; false when it is malformed or names no node.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out TransferOperation transfer)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Membership;
@@ -17,8 +16,7 @@ namespace ActorPhysics.Wire.Requests;
 /// <param name="HighestConfigEpoch">No ConfigEpoch above this one was seen anywhere.</param>
 /// <param name="IsDryRun">Say what would happen, and change nothing.</param>
 /// <param name="AcceptsLoss">Whether the operator accepts that what others committed beyond the survivor's log is lost.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct RecoverGroupOperation(
+internal readonly record struct RecoverGroupOperation(
     GroupIncarnation Incarnation, ReplicaId Replica, LogPosition Tail, ConfigEpoch HighestConfigEpoch, bool IsDryRun, bool AcceptsLoss)
 {
     public byte[] Encode() => new Protos.RecoverGroup

@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace ActorPhysics.Wire.Requests;
 
 /// <summary>The names under which clients and nodes publish metrics and traces.</summary>
-public static class Telemetry
+internal static class Telemetry
 {
     /// <summary>Pass it to OpenTelemetry's <c>AddMeter</c> and <c>AddSource</c>.</summary>
     public const string Name = "ActorPhysics";

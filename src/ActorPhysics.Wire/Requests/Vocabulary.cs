@@ -1,10 +1,10 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 
 namespace ActorPhysics.Wire.Requests;
 
 /// <summary>Matches a response to its request on one connection. <c>default</c> is no request.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct RequestId(ulong Value) : IComparable<RequestId>
 {
     public int CompareTo(RequestId other) => Value.CompareTo(other.Value);
@@ -13,7 +13,7 @@ public readonly record struct RequestId(ulong Value) : IComparable<RequestId>
 }
 
 /// <summary>What a request asks for; the numbers are the field numbers in client.proto.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public enum RequestKind
 {
     /// <summary>Of a newer client, or nothing at all: refused as a bad request.</summary>
@@ -113,7 +113,7 @@ public enum ResponseOutcome
 }
 
 /// <summary>Names a proof within the frame that carries it. <c>default</c> is none.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct ProofReference(uint Value)
 {
     public bool IsNone => Value == 0;

@@ -1,5 +1,5 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
@@ -11,8 +11,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Space;
 
 /// <summary>Charters as bytes, in orders and in a node's list of replicas. Equal charters give equal bytes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class CharterCodec
+internal static class CharterCodec
 {
     public static byte[] Encode(GroupCharter charter)
     {

@@ -1,6 +1,6 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Protobuf;
@@ -9,8 +9,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Space;
 
 /// <summary>The payloads of the commands by which keys change their group (handoff.proto). Reading yields false for what is no such order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class HandoffCodec
+internal static class HandoffCodec
 {
     public static byte[] Encode(HandOut order)
     {
@@ -60,8 +59,7 @@ public static class HandoffCodec
 /// <param name="Seal">Of the parcel: what a <see cref="HandOut"/> made, what a <see cref="TakeIn"/> brings; <c>default</c> where there is none.</param>
 /// <param name="ReceivedBytes">Of a <see cref="TakeIn"/>: how far the parcel has come, and where the next piece begins.</param>
 /// <param name="IsOwned">Of a <see cref="TakeIn"/>: whether the whole parcel was absorbed and the group owns the range.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HandoffAnswer(HandoffRefusal Refusal, string Reason, ParcelSeal Seal, long ReceivedBytes, bool IsOwned)
+internal sealed record HandoffAnswer(HandoffRefusal Refusal, string Reason, ParcelSeal Seal, long ReceivedBytes, bool IsOwned)
 {
     public bool IsRefused => Refusal != HandoffRefusal.None;
 
@@ -93,8 +91,7 @@ public sealed record HandoffAnswer(HandoffRefusal Refusal, string Reason, Parcel
 /// <param name="Owned">What it owns; null: nothing, perhaps because its keys are still on their way.</param>
 /// <param name="Version">The shard map version since when.</param>
 /// <param name="Given">Where the key went, as far as the group remembers; null when it does not, or never had it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WrongShard(KeyRange? Owned, ShardMapVersion Version, KeyWent? Given)
+internal sealed record WrongShard(KeyRange? Owned, ShardMapVersion Version, KeyWent? Given)
 {
     public byte[] Encode()
     {
@@ -133,5 +130,4 @@ public sealed record WrongShard(KeyRange? Owned, ShardMapVersion Version, KeyWen
 }
 
 /// <summary>A range that changed its group.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct KeyWent(KeyRange Range, GroupId To, ShardMapVersion Version);
+internal readonly record struct KeyWent(KeyRange Range, GroupId To, ShardMapVersion Version);

@@ -1,5 +1,5 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Protobuf;
@@ -8,8 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Space;
 
 /// <summary>What a group owns, as bytes: in snapshots, in digests and in status reports. Equal ownership gives equal bytes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyOwnershipCodec
+internal static class KeyOwnershipCodec
 {
     public static byte[] Encode(KeyOwnership ownership)
     {
@@ -31,8 +30,7 @@ public static class KeyOwnershipCodec
 }
 
 /// <summary>The range that the asker of a read without a key believes the group to own. Never empty bytes, so that those can stand for "not said".</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyScopeCodec
+internal static class KeyScopeCodec
 {
     public static byte[] Encode(KeyRange scope) => new Protos.KeyScope { Range = SpaceMapping.ToMessage(scope) }.ToByteArray();
 
@@ -46,8 +44,7 @@ public static class KeyScopeCodec
 /// <summary>What a parcel says of itself.</summary>
 /// <param name="Machine">The name of the state machine whose state it holds a part of.</param>
 /// <param name="MachineVersion">The version of that state's format.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ParcelHeader(
+internal sealed record ParcelHeader(
     HandoffId Id, SpaceId Space, ShardingKind Kind, KeyRange Range, ShardMapVersion Version, HandoffParty Taker, Core.Coordinates.GroupId Giver, string Machine, int MachineVersion)
 {
     /// <summary>How far the taker must have copied the rows ahead; null if they are in the parcel.</summary>

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using System.Security.Cryptography;
 
 namespace ActorPhysics.Wire.Transactions;
 
 /// <summary>By what an answer is recognized that a transaction has read: itself when it is short, its SHA-256 otherwise.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class AnswerDigest
+internal static class AnswerDigest
 {
     /// <summary>Answers up to here stand for themselves.</summary>
     public const int ShortBytes = SHA256.HashSizeInBytes;

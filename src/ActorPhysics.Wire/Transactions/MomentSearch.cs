@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Wire.Transactions;
@@ -6,8 +5,7 @@ namespace ActorPhysics.Wire.Transactions;
 /// <summary>Looks for a moment for which all groups that are asked can answer.</summary>
 /// <param name="notBefore">Nothing earlier will do.</param>
 /// <param name="now">The clock of who asks.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MomentSearch(LogTime notBefore, LogTime now)
+internal sealed class MomentSearch(LogTime notBefore, LogTime now)
 {
     private LogTime _lowest = ReadMoments.AtOrAfter(notBefore);
 

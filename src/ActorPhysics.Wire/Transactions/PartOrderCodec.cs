@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
-using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Protobuf;
 
 namespace ActorPhysics.Wire.Transactions;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
@@ -6,8 +5,7 @@ using ActorPhysics.Wire.Commands;
 namespace ActorPhysics.Wire.Transactions;
 
 /// <summary>What a settlement asks of groups as commands, and what their answers mean to it; for clients, nodes and simulations alike.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SettlementRequests
+internal static class SettlementRequests
 {
     /// <summary>The command that an order stands for.</summary>
     /// <param name="settlement">Whose order it is.</param>

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using ActorPhysics.Core.Time;
@@ -13,8 +12,7 @@ namespace ActorPhysics.Wire.Transactions;
 /// <summary>What a group answers to a command about a transaction.</summary>
 /// <param name="State">What it knows of the part now.</param>
 /// <param name="LogTime">The time of the group's log.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransactionAnswer(PartState State, LogTime LogTime)
+internal sealed record TransactionAnswer(PartState State, LogTime LogTime)
 {
     private const int ResultsField = 3;
     private const int HolderPartsField = 8;

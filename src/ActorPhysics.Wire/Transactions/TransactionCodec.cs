@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -9,7 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Transactions;
 
 /// <summary>The payloads of the commands by which transactions are carried out (transactions.proto). Reading yields false for what is no such order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public static class TransactionCodec
 {
     public static byte[] Encode(PartOrder order)
@@ -18,7 +17,7 @@ public static class TransactionCodec
         return ProtoEncoding.ToArray<PartOrderCodec, PartOrder>(order);
     }
 
-    public static byte[] Encode(FinishOrder order)
+    internal static byte[] Encode(FinishOrder order)
     {
         ArgumentNullException.ThrowIfNull(order);
         return new Protos.FinishPart
@@ -33,7 +32,7 @@ public static class TransactionCodec
         }.ToByteArray();
     }
 
-    public static byte[] Encode(NamedPart order)
+    internal static byte[] Encode(NamedPart order)
     {
         ArgumentNullException.ThrowIfNull(order);
         return new Protos.NamedPart
@@ -51,7 +50,7 @@ public static class TransactionCodec
         return order is not null;
     }
 
-    public static bool TryDecode(ReadOnlySpan<byte> payload, [NotNullWhen(true)] out FinishOrder? order)
+    internal static bool TryDecode(ReadOnlySpan<byte> payload, [NotNullWhen(true)] out FinishOrder? order)
     {
         order = GeneratedMessages.TryParse(Protos.FinishPart.Parser, payload, out Protos.FinishPart? message)
             && TransactionMapping.Part(message.Id, message.Part) is var id && IsPart(id) && message.Reason <= (uint)AbortReason.Refused
@@ -61,7 +60,7 @@ public static class TransactionCodec
         return order is not null;
     }
 
-    public static bool TryDecode(ReadOnlySpan<byte> payload, [NotNullWhen(true)] out NamedPart? order)
+    internal static bool TryDecode(ReadOnlySpan<byte> payload, [NotNullWhen(true)] out NamedPart? order)
     {
         order = GeneratedMessages.TryParse(Protos.NamedPart.Parser, payload, out Protos.NamedPart? message)
             && TransactionMapping.Part(message.Id, message.Part) is var id && IsPart(id)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Security.Claims;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities;
 using ActorPhysics.Protocol.Outbox;
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Client.Outbox;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Protocol.Outbox;

@@ -55,7 +55,7 @@ public sealed class DowningRulesTests
     public void A_minority_is_expelled_by_one_quarantine_and_not_by_silence()
     {
         var rules = new DowningRules("3", TimeSpan.FromSeconds(StableAfter));
-        rules.Observe(default, [.. Enumerable.Range(1, 3).Select(id => new MemberView($"{id}", MemberStatus.Up, true, IsHeard: id == 3, id))], []);
+        rules.Observe(default, [.. Enumerable.Range(1, 3).Select(id => new DowningMember($"{id}", MemberStatus.Up, true, IsHeard: id == 3, id))], []);
         MonotonicTime later = default(MonotonicTime) + TimeSpan.FromSeconds(StableAfter);
 
         Assert.False(Assert.IsType<Downing.Minority>(rules.Decide(later)).IsExpelled);
@@ -67,7 +67,9 @@ public sealed class DowningRulesTests
     public void A_quarantine_ends_a_member_at_once_only_if_it_leaves_no_majority()
     {
         var rules = new DowningRules("3", TimeSpan.FromSeconds(StableAfter));
-        rules.Observe(default, [.. Enumerable.Range(1, 3).Select(id => new MemberView($"{id}", MemberStatus.Up, Counts: true, IsHeard: true, id))], []);
+        rules.Observe(
+            default, [.. Enumerable.Range(1, 3)
+                .Select(id => new DowningMember($"{id}", MemberStatus.Up, Counts: true, IsHeard: true, id))], []);
 
         rules.OnQuarantinedBy("1");
         Assert.Null(rules.Decide(default));
@@ -158,9 +160,9 @@ public sealed class DowningRulesTests
             _ => null,
         };
 
-        private ImmutableArray<MemberView> ViewOf(Func<char, bool> hears) =>
+        private ImmutableArray<DowningMember> ViewOf(Func<char, bool> hears) =>
         [
-            .. _members.Select((each, index) => new MemberView(
+            .. _members.Select((each, index) => new DowningMember(
                 each[..1],
                 each[^1] switch { 'j' => MemberStatus.WeaklyUp, 'l' => MemberStatus.Leaving, 'd' => MemberStatus.Down, 'r' => MemberStatus.Removed, _ => MemberStatus.Up },
                 Counts: each[^1] != 'c',

@@ -1,8 +1,8 @@
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Tests.Transport;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Configuration.Hocon;
+using ActorPhysics.Nodes.Transport;
 using Akka.Actor;
 using Akka.Event;
 using Akka.TestKit.Xunit2;

@@ -2,6 +2,7 @@ using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Leases;
 using ActorPhysics.Akka.Plugins;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
@@ -13,7 +14,7 @@ using Akka.Streams;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
-using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
+using static ActorPhysics.Nodes.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka.Tests.Configuration;
 
@@ -61,7 +62,7 @@ public sealed class SingleNodeSpecs : IAsyncLifetime
         AssertAdvice((await cart.Ask<SaveSnapshotFailure>("snapshot", Patience)).Cause);
         AssertAdvice(await Assert.ThrowsAsync<PhysicsConfigurationException>(() => cart.Ask<int>("add", Patience)));
         Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Healthy), (await HealthAsync(hosts[0], "ready"), await HealthAsync(hosts[0], "live")));
-        Assert.Equal(Hosting.Monitoring.HealthLevel.Unhealthy, Hosting.Monitoring.Health.OfNode(await first.GetActorPhysics().GetStatusAsync()).Level);
+        Assert.Equal(HealthLevel.Unhealthy, Health.OfNode(await first.GetActorPhysics().GetStatusAsync()).Level);
         Assert.Equal(PersistenceHealthStatus.Unhealthy, (await ActorPhysicsPersistence.Get(first).Of(ActorPhysicsPersistence.JournalId).CheckHealthAsync(CancellationToken.None)).Status);
 
         await Cluster.Get(second).LeaveAsync(CancellationToken.None).WaitAsync(Patience);

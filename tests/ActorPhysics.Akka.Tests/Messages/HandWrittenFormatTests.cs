@@ -1,9 +1,9 @@
 using System.Runtime.Serialization;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Wal;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
 

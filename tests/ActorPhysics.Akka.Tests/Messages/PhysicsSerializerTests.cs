@@ -1,10 +1,10 @@
-using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 

@@ -1,5 +1,5 @@
 using ActorPhysics.Akka.Loops;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Nodes.Loops;
 using Akka.Dispatch;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka;
 using Akka.TestKit.Xunit2;
 

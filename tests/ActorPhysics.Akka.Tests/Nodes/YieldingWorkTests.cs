@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Loops;
+using ActorPhysics.Machines.Runtime;
 using Akka.Actor;
 using Akka.Event;
 using Akka.TestKit.TestActors;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Tests.Journal;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka.Actor;
 using Akka.Persistence;
 
@@ -37,7 +37,7 @@ internal sealed class StreamActor : UntypedPersistentActor, IStreamPersister
     public override string PersistenceId { get; }
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None);
 
-    public void Persist(StreamEvent recorded, Action durable) => PersistAsync(recorded, _ => durable());
+    public void Persist(ReplicaEvent recorded, Action durable) => PersistAsync(recorded, _ => durable());
 
     public void Defer(Action durable) => DeferAsync(0, _ => durable());
 
@@ -45,7 +45,7 @@ internal sealed class StreamActor : UntypedPersistentActor, IStreamPersister
 
     protected override void OnRecover(object message)
     {
-        if (message is StreamEvent recorded)
+        if (message is ReplicaEvent recorded)
         {
             _history.Add(recorded, LastSequenceNr);
         }

@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Tests.Journal;
 using ActorPhysics.Hosting.Tests.Snapshots;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
@@ -31,7 +31,7 @@ public sealed class ActorJournalHarness : JournalHarness
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-akka-").FullName;
 
-    public override IJournal Open() => new ActorJournal(SqlSystems.Create(_folder));
+    internal override IJournal Open() => new ActorJournal(SqlSystems.Create(_folder));
 
     public override void Dispose() => SqlSystems.Delete(_folder);
 }
@@ -63,7 +63,8 @@ public sealed class SnapshotPlugin : IDisposable
 
 public sealed class PluginSnapshotStoreConformance(SnapshotPlugin plugin) : SnapshotStoreConformance, IClassFixture<SnapshotPlugin>
 {
-    protected override ISnapshotStore CreateStore() => new PluginSnapshotStore(plugin.Store, $"store-{plugin.Stores++}", incarnation: 1, ChunkBytes);
+    private protected override ISnapshotStore CreateStore() =>
+        new PluginSnapshotStore(plugin.Store, $"store-{plugin.Stores++}", incarnation: 1, ChunkBytes);
 
     [Fact]
     public void A_later_incarnation_has_the_snapshots_of_a_former_one_which_cannot_take_them_away()

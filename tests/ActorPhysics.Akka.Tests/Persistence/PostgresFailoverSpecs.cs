@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Machines.Stores;
 using ActorPhysics.Receivers.Tests;
 using ActorPhysics.Testing;
 using Akka.Actor;
@@ -161,7 +161,7 @@ public sealed class PostgresFailoverSpecs
             _persistence = global::Akka.Persistence.Persistence.Instance.Apply(_kit.Sys);
         }
 
-        public async Task<string?> WriteAsync(string id, long number, StreamEvent? recorded = null)
+        public async Task<string?> WriteAsync(string id, long number, ReplicaEvent? recorded = null)
         {
             var stored = new Persistent(recorded ?? new IncarnationBegan(1, "a test"), number, id, sender: ActorRefs.NoSender);
             _persistence.JournalFor(PluginDatabase.Journal).Tell(new WriteMessages([new AtomicWrite(ImmutableList.Create<IPersistentRepresentation>(stored))], _kit.TestActor, actorInstanceId: 1));

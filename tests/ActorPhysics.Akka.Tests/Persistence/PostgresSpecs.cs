@@ -1,7 +1,7 @@
 using System.Reflection;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Hosting.Tests.Journal;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Receivers.Tests;
 using ActorPhysics.Testing;
 using Akka.Actor;
@@ -110,7 +110,7 @@ public sealed class PostgresSpecs
     {
         private readonly string _connection = PostgresServer.CreateSchema();
 
-        public override IJournal Open() => new ActorJournal(SqlSystems.CreateWith(SettingsOf(_connection)));
+        internal override IJournal Open() => new ActorJournal(SqlSystems.CreateWith(SettingsOf(_connection)));
 
         public override void Dispose() => PostgresServer.DropSchema(_connection);
     }

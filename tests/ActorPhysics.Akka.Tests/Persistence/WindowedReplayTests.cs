@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka.Persistence;
 
 namespace ActorPhysics.Akka.Tests.Persistence;

@@ -1,8 +1,8 @@
 using System.Buffers;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;

@@ -1,9 +1,10 @@
 using System.Net;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Journal;
-using ActorPhysics.Hosting.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 using Microsoft.Extensions.Logging.Abstractions;

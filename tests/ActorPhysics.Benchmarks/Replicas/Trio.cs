@@ -66,7 +66,7 @@ internal sealed class Trio
         int served = Leader.Served;
         for (int i = 0; i < count; i++)
         {
-            Leader.Engine.TryOfferRead(new RequestToken(1, (ulong)i), query, ReadLevel.Strong, ConsistencyLevel.StrongRead);
+            Leader.Engine.TryOfferRead(new RequestToken(1, (ulong)i), query, LineReadLevel.Strong, ConsistencyLevel.StrongRead);
         }
 
         Settle();

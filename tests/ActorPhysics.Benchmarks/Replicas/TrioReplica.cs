@@ -1,10 +1,13 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -13,8 +16,6 @@ using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Frames;
-using ActorPhysics.Wire.Journal;
-using ActorPhysics.Wire.Line;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Benchmarks.Replicas;

@@ -77,7 +77,7 @@ public sealed class CausalCheckerTests
     [InlineData("internal", null, "p1 w x 1 \n p2 w x 2, g x 1")]
     [InlineData("future-read", null, "p1 g x 1, w x 1")]
     [InlineData("unwritten-read", null, "p1 g x 1")]
-    public void Anomalies_of_transactions_are_named(string name, CausalLevel? holds, string history)
+    internal void Anomalies_of_transactions_are_named(string name, CausalLevel? holds, string history)
     {
         CausalReport report = Check(history);
 
@@ -101,7 +101,7 @@ public sealed class CausalCheckerTests
     [Theory]
     [InlineData("p0 w x 1 \n ?p0 w y 1 \n p1 g y 1 \n p1 g x -", CausalLevel.MonotonicWrites)]
     [InlineData("p2 w x 1 \n p0 g x 1 \n ?p0 w y 1 \n p1 g y 1 \n p1 g x -", CausalLevel.WritesFollowReads)]
-    public void A_write_of_unknown_outcome_that_was_seen_brings_along_what_its_process_had_done(string history, CausalLevel broken)
+    internal void A_write_of_unknown_outcome_that_was_seen_brings_along_what_its_process_had_done(string history, CausalLevel broken)
     {
         Assert.Equal(Verdict.Violated, Check(history).Judge(broken));
         Assert.Equal(Verdict.Holds, Check(history.Replace("g x -", "g x 1", StringComparison.Ordinal)).Judge(broken));

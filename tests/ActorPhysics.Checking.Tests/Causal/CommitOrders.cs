@@ -157,7 +157,7 @@ internal static class TinySessions
                 builder.ReadValue(keys[key], read is { } number ? builder.Token(number) : null);
             }
 
-            builder.End(TransactionOutcome.Committed, (2 * transaction) + 1);
+            builder.End(ObservedOutcome.Committed, (2 * transaction) + 1);
         }
 
         return builder.Build();

@@ -36,8 +36,8 @@ public sealed class ConvergenceCheckerTests
         Assert.Equal(Verdict.Holds, ConvergenceChecker.Check([Whole("a"), Whole("b")]).Verdict);
     }
 
-    private static ReplicaState Whole(string replica, params (string Key, int Value)[] keys) => Part(replica, keys) with { IsWhole = true };
+    private static ObservedReplica Whole(string replica, params (string Key, int Value)[] keys) => Part(replica, keys) with { IsWhole = true };
 
-    private static ReplicaState Part(string replica, params (string Key, int Value)[] keys) =>
+    private static ObservedReplica Part(string replica, params (string Key, int Value)[] keys) =>
         new(replica, keys.ToImmutableSortedDictionary(pair => Value.Of(pair.Key), pair => Value.Of(pair.Value)), IsWhole: false);
 }

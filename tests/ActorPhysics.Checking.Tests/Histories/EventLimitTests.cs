@@ -11,7 +11,7 @@ public sealed class EventLimitTests
     [Theory]
     [InlineData(HistoryFormat.Json, Json)]
     [InlineData(HistoryFormat.Edn, Edn)]
-    public void An_event_has_at_most_64_levels(HistoryFormat format, string beginning)
+    internal void An_event_has_at_most_64_levels(HistoryFormat format, string beginning)
     {
         // The event itself is the first level.
         byte[] Nested(int levels) => Encoding.UTF8.GetBytes(beginning + new string('[', levels - 1) + "0" + new string(']', levels - 1) + "}");

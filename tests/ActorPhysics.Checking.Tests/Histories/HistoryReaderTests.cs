@@ -33,7 +33,7 @@ public sealed class HistoryReaderTests
     [Theory]
     [InlineData(HistoryFormat.Json, """[{"process":0,"type":"invoke","f":"read"},{"process":0,"type":"ok","f":"read","value":"}\"é"}]""")]
     [InlineData(HistoryFormat.Edn, """[{:process 0, :type :invoke, :f :read} {:process 0 :type :ok :f :read :value "}\"é"} {:process :nemesis :type :info :f :kill :value \}}]""")]
-    public void An_array_cut_into_pieces_of_any_size_gives_the_same_events(HistoryFormat format, string history)
+    internal void An_array_cut_into_pieces_of_any_size_gives_the_same_events(HistoryFormat format, string history)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(history);
         for (int size = 1; size <= bytes.Length; size++)
@@ -68,7 +68,7 @@ public sealed class HistoryReaderTests
     [InlineData(HistoryFormat.Edn, "{:process 0 :type :ok :f :read :value [1 2}}", "unexpected")]
     [InlineData(HistoryFormat.Edn, "{:process 0 :type :ok :f :read :value \"\\q\"}", "escape")]
     [InlineData(HistoryFormat.Edn, "42", "expected")]
-    public void What_cannot_be_read_is_reported_with_its_line(HistoryFormat format, string malformed, string reason)
+    internal void What_cannot_be_read_is_reported_with_its_line(HistoryFormat format, string malformed, string reason)
     {
         string good = format == HistoryFormat.Json ? """{"process":0,"type":"invoke","f":"read"}""" : "{:process 0, :type :invoke, :f :read}";
 
@@ -83,7 +83,7 @@ public sealed class HistoryReaderTests
     [Theory]
     [InlineData(HistoryFormat.Json, "{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":")]
     [InlineData(HistoryFormat.Edn, "{:process 0 :type :ok :f :read :value ")]
-    public void Nesting_is_bounded(HistoryFormat format, string beginning)
+    internal void Nesting_is_bounded(HistoryFormat format, string beginning)
     {
         string deep = beginning + new string('[', 100_000) + new string(']', 100_000) + "}";
 
@@ -96,7 +96,7 @@ public sealed class HistoryReaderTests
     [InlineData("""[ { "process":0}""", HistoryFormat.Json)]
     [InlineData("{:process 0}", HistoryFormat.Edn)]
     [InlineData("#jepsen.history.Op{:process 0}", HistoryFormat.Edn)]
-    public void The_notation_shows_in_the_first_bytes(string beginning, HistoryFormat format) =>
+    internal void The_notation_shows_in_the_first_bytes(string beginning, HistoryFormat format) =>
         Assert.Equal(format, HistoryReader.Sniff(Encoding.UTF8.GetBytes(beginning)));
 
     private static List<OperationEvent> Read(string history, HistoryFormat format)

@@ -16,12 +16,12 @@ internal sealed class BruteForce(TransactionHistory history)
 
     private IEnumerable<List<int>> Subsets()
     {
-        int[] certain = [.. Where(TransactionOutcome.Committed)];
-        int[] possible = [.. Where(TransactionOutcome.Unknown)];
+        int[] certain = [.. Where(ObservedOutcome.Committed)];
+        int[] possible = [.. Where(ObservedOutcome.Unknown)];
         return Enumerable.Range(0, 1 << possible.Length).Select(bits => (List<int>)[.. certain, .. possible.Where((_, i) => (bits >> i & 1) != 0)]);
     }
 
-    private IEnumerable<int> Where(TransactionOutcome outcome) => Enumerable.Range(0, history.Count).Where(t => history.Outcome(t) == outcome);
+    private IEnumerable<int> Where(ObservedOutcome outcome) => Enumerable.Range(0, history.Count).Where(t => history.Outcome(t) == outcome);
 
     private bool Serialize(List<int> left, bool realtime)
     {

@@ -40,14 +40,14 @@ internal static class Histories
 
     private static void Add(TransactionHistoryBuilder builder, string line, int number, int begun, int ended)
     {
-        TransactionOutcome outcome = line.Contains('!', StringComparison.Ordinal) ? TransactionOutcome.Aborted
-            : line.Contains('?', StringComparison.Ordinal) ? TransactionOutcome.Unknown
-            : TransactionOutcome.Committed;
+        ObservedOutcome outcome = line.Contains('!', StringComparison.Ordinal) ? ObservedOutcome.Aborted
+            : line.Contains('?', StringComparison.Ordinal) ? ObservedOutcome.Unknown
+            : ObservedOutcome.Committed;
         string[] words = line.Trim('!', '?', '|', ' ').Split(' ', 2);
         builder.Begin(long.Parse(words[0][1..], CultureInfo.InvariantCulture), begun, number);
         foreach (string step in words[1].Split(','))
         {
-            AddStep(builder, step.Split(' ', StringSplitOptions.RemoveEmptyEntries), outcome == TransactionOutcome.Committed);
+            AddStep(builder, step.Split(' ', StringSplitOptions.RemoveEmptyEntries), outcome == ObservedOutcome.Committed);
         }
 
         builder.End(outcome, ended);

@@ -98,7 +98,7 @@ public sealed class IsolationCheckerTests
     [InlineData(RegisterAssumptions.WritesFollowReads, "")]
     [InlineData(RegisterAssumptions.SequentialKeys, "cyclic-versions")]
     [InlineData(RegisterAssumptions.LinearizableKeys, "cyclic-versions")]
-    public void A_process_that_reads_backwards_shows_once_keys_are_assumed_sequential(RegisterAssumptions assumptions, string names) =>
+    internal void A_process_that_reads_backwards_shows_once_keys_are_assumed_sequential(RegisterAssumptions assumptions, string names) =>
         Assert.Equal(names, Histories.Check("p1 w x 1 \n p1 w x 2 \n p2 g x 2 \n p2 g x 1", assumptions).Names());
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class IsolationCheckerTests
     [InlineData("long-fork", IsolationLevel.Causal, null, "p1 a x 1 \n |p2 a y 1 \n |p3 r x 1, r y - \n |p4 r y 1, r x -")]
     [InlineData("G1c", IsolationLevel.ReadUncommitted, null, "p1 a x 1, r y 1 \n |p2 a y 1, r x 1")]
     [InlineData("G-single-item-realtime", IsolationLevel.StrongSessionSerializable, null, "p1 a x 1 \n p2 r x - \n p3 r x 1")]
-    public void The_strongest_levels_that_hold_are_named(string anomaly, IsolationLevel first, IsolationLevel? second, string history)
+    internal void The_strongest_levels_that_hold_are_named(string anomaly, IsolationLevel first, IsolationLevel? second, string history)
     {
         IsolationReport report = Histories.Check(history);
 

@@ -34,7 +34,7 @@ public sealed class IsolationOracleTests(ITestOutputHelper output)
     [Theory]
     [InlineData(RegisterAssumptions.None)]
     [InlineData(RegisterAssumptions.WritesFollowReads)]
-    public void Registers_are_called_violated_only_if_no_order_explains_them(RegisterAssumptions assumptions)
+    internal void Registers_are_called_violated_only_if_no_order_explains_them(RegisterAssumptions assumptions)
     {
         int violated = 0;
         for (int seed = 0; seed < Histories; seed++)
@@ -93,7 +93,7 @@ public sealed class IsolationOracleTests(ITestOutputHelper output)
     private static bool IsAllRead(TransactionHistory history)
     {
         IEnumerable<MicroOperation> operations = Enumerable.Range(0, history.Count)
-            .Where(t => history.Outcome(t) != TransactionOutcome.Aborted)
+            .Where(t => history.Outcome(t) != ObservedOutcome.Aborted)
             .SelectMany(t => history.Operations(t).ToArray());
         var read = operations.Where(o => o.Kind == MicroOperationKind.ReadList).SelectMany(o => history.ElementsOf(o.Argument)).ToHashSet();
         return operations.Where(o => o.IsWrite).All(o => read.Contains(o.Argument));
@@ -113,9 +113,9 @@ internal static class TinyHistory
         for (int transaction = 0; transaction < count; transaction++)
         {
             double fate = random.NextDouble();
-            TransactionOutcome outcome = fate < 0.1 ? TransactionOutcome.Unknown : fate < 0.15 ? TransactionOutcome.Aborted : TransactionOutcome.Committed;
+            ObservedOutcome outcome = fate < 0.1 ? ObservedOutcome.Unknown : fate < 0.15 ? ObservedOutcome.Aborted : ObservedOutcome.Committed;
             builder.Begin(random.Next(3), 10 * transaction, transaction);
-            bool installs = outcome == TransactionOutcome.Committed || random.Next(2) == 0;
+            bool installs = outcome == ObservedOutcome.Committed || random.Next(2) == 0;
             List<ValueToken>[] snapshot = [Lagging(lists[0], random, lag), Lagging(lists[1], random, lag)];
             for (int step = 1 + random.Next(3); step > 0; step--)
             {
@@ -130,14 +130,15 @@ internal static class TinyHistory
             builder.Begin(9, 0, count);
             Read(builder, keys[0], lists[0], registers);
             Read(builder, keys[1], lists[1], registers);
-            builder.End(TransactionOutcome.Committed, 1000);
+            builder.End(ObservedOutcome.Committed, 1000);
         }
 
         return builder.Build();
     }
 
     private static void Step(
-        TransactionHistoryBuilder builder, Random random, ValueToken[] keys, int element, TransactionOutcome outcome, List<ValueToken>[]? store, List<ValueToken>[] snapshot, bool registers)
+        TransactionHistoryBuilder builder, Random random, ValueToken[] keys, int element, ObservedOutcome outcome,
+            List<ValueToken>[]? store, List<ValueToken>[] snapshot, bool registers)
     {
         int key = random.Next(2);
         if (random.Next(2) == 0)
@@ -147,7 +148,7 @@ internal static class TinyHistory
             store?[key].Add(token);
             snapshot[key].Add(token);
         }
-        else if (outcome == TransactionOutcome.Committed)
+        else if (outcome == ObservedOutcome.Committed)
         {
             Read(builder, keys[key], snapshot[key], registers);
         }

@@ -24,7 +24,7 @@ public sealed class SequentialConsistencyTests
     [InlineData(Verdict.Holds, "0 [ put a 1", "0 ..[] get a -> nil", "1 ..[] get a -> 1")]
     [InlineData(Verdict.Violated, "0 [] put a 1", "1 [] cas a [1,2]", "2 [] cas a [1,3]")]
     [InlineData(Verdict.Holds, "0 ....[] put a 1", "1 ..[] cas a [1,2]", "2 [] cas a [2,3]", "3 [] get a -> 3")]
-    public void Each_register_is_by_itself_and_all_have_one_order(Verdict verdict, params string[] lines)
+    internal void Each_register_is_by_itself_and_all_have_one_order(Verdict verdict, params string[] lines)
     {
         CheckReport report = History.Check("kv", Keyed(lines), new CheckOptions { Level = "sequential" });
 

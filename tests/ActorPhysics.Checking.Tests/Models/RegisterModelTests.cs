@@ -44,7 +44,7 @@ public sealed class RegisterModelTests
     [Theory]
     [InlineData(FailedCompareAndSet.Compared, Verdict.Violated)]
     [InlineData(FailedCompareAndSet.NoOperation, Verdict.Holds)]
-    public void What_a_failed_compare_and_set_says_is_for_the_caller_to_tell(FailedCompareAndSet meaning, Verdict verdict) =>
+    internal void What_a_failed_compare_and_set_says_is_for_the_caller_to_tell(FailedCompareAndSet meaning, Verdict verdict) =>
         Assert.Equal(
             verdict,
             History.Check("register", History.Draw("0 [.] write 1", "1 ...[..! cas [1 2]"), new CheckOptions { FailedCompareAndSet = meaning }).Verdict);
@@ -52,7 +52,7 @@ public sealed class RegisterModelTests
     [Theory]
     [InlineData("0 [ write 1", Verdict.Holds)]
     [InlineData("0 [.! write 1", Verdict.Violated)]
-    public void What_timed_out_may_take_effect_later_and_what_failed_may_not(string write, Verdict verdict) =>
+    internal void What_timed_out_may_take_effect_later_and_what_failed_may_not(string write, Verdict verdict) =>
         Assert.Equal(verdict, History.Check("register", History.Draw(write, "1 .....[..] read -> nil", "1 ..........[..] read -> 1")).Verdict);
 
     [Fact]

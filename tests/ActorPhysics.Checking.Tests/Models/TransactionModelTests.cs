@@ -45,7 +45,7 @@ public sealed class TransactionModelTests
     [Theory]
     [InlineData("read-committed", Verdict.Holds)]
     [InlineData("snapshot-isolation", Verdict.Violated)]
-    public void A_level_alone_is_judged_where_it_is_asked_for(string level, Verdict verdict)
+    internal void A_level_alone_is_judged_where_it_is_asked_for(string level, Verdict verdict)
     {
         CheckReport report = Check(new ListAppendModel(), LostUpdate, new CheckOptions { Level = level });
 

@@ -1,11 +1,15 @@
 using System.IO.Compression;
 using System.Security.Cryptography;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Compatibility.Tests.Service;
 using ActorPhysics.Compatibility.Tests.Work;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Compatibility.Tests.Killed;

@@ -1,10 +1,11 @@
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Collections;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Collections;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,11 +1,12 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Tests.Scheduling;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
 using Google.Protobuf;
 using Protos = ActorPhysics.Wire.Protos;

@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Runtime;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Crashes;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Entities.Tests.Crashes;
@@ -149,7 +149,7 @@ public sealed class CrashGuardTests : IDisposable
     [Fact]
     public void The_next_process_refuses_what_is_set_aside()
     {
-        Charge(First, Evidence.Proof);
+        Charge(First, CrashRecord.Proof);
         _files.Close();
 
         var next = new CrashGuard();

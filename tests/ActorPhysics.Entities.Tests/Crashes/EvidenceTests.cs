@@ -11,7 +11,7 @@ public sealed class EvidenceTests
     private static readonly Work Bad = WorkOf("bad");
     private static readonly Work Good = WorkOf("good");
 
-    private Evidence _evidence = new(Build);
+    private CrashRecord _evidence = new(Build);
     private ulong _ends;
 
     [Theory]
@@ -73,7 +73,7 @@ public sealed class EvidenceTests
     {
         End(20, (Bad, Sign.FillsStack));
 
-        Assert.Equal([new Charge(Bad, Scope.Request, Evidence.Proof)], _evidence.Proven);
+        Assert.Equal([new Charge(Bad, Scope.Request, CrashRecord.Proof)], _evidence.Proven);
     }
 
     [Fact]
@@ -117,17 +117,17 @@ public sealed class EvidenceTests
     {
         End(2, (Bad, Sign.FillsStack));
 
-        Evidence mended = Sent(_evidence, new Evidence(Build + 1));
+        CrashRecord mended = Sent(_evidence, new CrashRecord(Build + 1));
 
         Assert.Null(mended.Against(Bad));
-        Assert.Single(Sent(mended.Acquit(Bad, nowMs: 0), new Evidence(Build)).Proven);
+        Assert.Single(Sent(mended.Acquit(Bad, nowMs: 0), new CrashRecord(Build)).Proven);
     }
 
     [Fact]
     public void A_pardon_wins_in_either_order_and_a_repeated_merge_changes_nothing()
     {
         End(2, (Bad, Sign.FillsStack));
-        Evidence pardoned = _evidence.Pardon(Bad.Entity, nowMs: 0);
+        CrashRecord pardoned = _evidence.Pardon(Bad.Entity, nowMs: 0);
 
         Assert.Same(_evidence, Sent(_evidence, _evidence));
         Assert.Same(pardoned, Sent(_evidence, pardoned));
@@ -139,12 +139,12 @@ public sealed class EvidenceTests
     {
         End(2, (Bad, Sign.FillsStack));
         _evidence = _evidence.Merge(Enumerable.Range(100, 1000).Select(end => new Incident((ulong)end, Build, Good, 0, TimeMs: 1)), nowMs: 1);
-        Assert.Equal(Evidence.MaxIncidents, _evidence.Incidents.Length);
+        Assert.Equal(CrashRecord.MaxIncidents, _evidence.Incidents.Length);
 
-        _evidence = _evidence.Merge([], 2 * Evidence.LifetimeMs);
+        _evidence = _evidence.Merge([], 2 * CrashRecord.LifetimeMs);
         Assert.Equal([Bad, Bad], _evidence.Incidents.Select(each => each.Work));
 
-        Assert.Empty(_evidence.Pardon(Bad.Entity, 2 * Evidence.LifetimeMs).Merge([], 3 * Evidence.LifetimeMs).Incidents);
+        Assert.Empty(_evidence.Pardon(Bad.Entity, 2 * CrashRecord.LifetimeMs).Merge([], 3 * CrashRecord.LifetimeMs).Incidents);
     }
 
     [Fact]
@@ -161,7 +161,8 @@ public sealed class EvidenceTests
 
     internal static Work WorkOf(string id) => new(WorkKind.Handler, ByteString.CopyFromUtf8($"catalog/{id}"), "Rebuild", Content: 0);
 
-    private static Evidence Sent(Evidence from, Evidence to) => to.Merge(Incident.AllIn(CrashEvidence.Parser.ParseFrom(from.Encode())), nowMs: 0);
+    private static CrashRecord Sent(CrashRecord from, CrashRecord to) =>
+        to.Merge(Incident.AllIn(CrashEvidence.Parser.ParseFrom(from.Encode())), nowMs: 0);
 
     private bool IsSetAside(Work work) => _evidence.Against(work) is { IsProven: true };
 

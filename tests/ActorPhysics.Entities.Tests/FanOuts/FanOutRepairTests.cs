@@ -1,7 +1,8 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;
@@ -84,7 +85,7 @@ public sealed class FanOutRepairTests
     [Theory]
     [InlineData(DeadLetterAction.Drop, 2, "Done: doubt, doubt, C")]
     [InlineData(DeadLetterAction.ForceRequeue, 4, "Done: A, B, C")]
-    public async Task Children_that_an_undone_step_has_started_under_other_ids_are_held(DeadLetterAction action, int calls, string summary)
+    internal async Task Children_that_an_undone_step_has_started_under_other_ids_are_held(DeadLetterAction action, int calls, string summary)
     {
         await _shop.PublishAsync(new Publish("later children", Days: 30), "a", "b", "c");
         Action putBack = _shop.Export(withTimers: true);
@@ -106,7 +107,7 @@ public sealed class FanOutRepairTests
     [InlineData(DeadLetterAction.Drop, 1, "a b", "Done: doubt, doubt")]
     [InlineData(DeadLetterAction.ForceRequeue, 1, "a b a b", "Done: A, B")]
     [InlineData(DeadLetterAction.ForceRequeue, 3, "a b a b", "Done: A, B")]
-    public async Task A_child_in_the_place_of_an_undone_one_does_not_get_its_result(
+    internal async Task A_child_in_the_place_of_an_undone_one_does_not_get_its_result(
         DeadLetterAction action, int putBacks, string printed, string summary)
     {
         await _shop.PublishAsync(new Publish("children in turn", Days: 30), "a", "b");

@@ -1,4 +1,6 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.Collections;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 

@@ -1,5 +1,6 @@
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Server.Machine.Formats;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;

@@ -1,10 +1,17 @@
 using System.Text.Json;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Collections;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Steps;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
@@ -219,7 +226,7 @@ internal sealed class Printery
         EntityType type = _build.Find(call.Key.Span)!;
         EntityRow row = Tables.RowOf(call.Key.Span);
         if (call.Message is { Name: StepSignal.Start } or { Answer: not null }
-            && Receipts.FirstReply(Tables, call.Key.Span, row, origin, out _) is { } first)
+            && ReceiptTable.FirstReply(Tables, call.Key.Span, row, origin, out _) is { } first)
         {
             return first.Json;
         }

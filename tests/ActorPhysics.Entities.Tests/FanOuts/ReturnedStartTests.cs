@@ -1,8 +1,9 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;

@@ -1,5 +1,5 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;
 

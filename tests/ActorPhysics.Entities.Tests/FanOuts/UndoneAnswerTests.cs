@@ -1,4 +1,4 @@
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Core.Outbox;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;
 

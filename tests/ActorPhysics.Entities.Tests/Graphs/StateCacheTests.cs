@@ -1,4 +1,4 @@
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Types;
 using Google.Protobuf;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Graphs;
+using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Testing;
 using Google.Protobuf;
 

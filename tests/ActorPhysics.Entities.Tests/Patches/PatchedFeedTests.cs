@@ -1,8 +1,9 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Feed;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;

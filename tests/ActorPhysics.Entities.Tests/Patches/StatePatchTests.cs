@@ -1,5 +1,5 @@
 using System.Text;
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Entities.Tests.Patches;

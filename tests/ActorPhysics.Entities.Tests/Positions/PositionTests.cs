@@ -2,7 +2,7 @@ using System.Collections;
 using System.Reflection;
 using System.Text.Json;
 using ActorPhysics.Entities.Services;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Entities.Tests.Positions;

@@ -1,5 +1,5 @@
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Execution;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 

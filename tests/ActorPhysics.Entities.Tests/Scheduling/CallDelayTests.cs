@@ -1,4 +1,4 @@
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Outbox;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 

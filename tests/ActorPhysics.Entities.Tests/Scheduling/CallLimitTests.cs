@@ -1,7 +1,10 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Entities.Server.Attempts;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Limits;
+using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Scheduling.Limits;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,7 +1,7 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.HourlyLoan;

@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;

@@ -1,7 +1,8 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Machine.Steps;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,7 +1,8 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Hosting.Capacity;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Nodes.Capacity;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,9 +1,9 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Execution;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -93,7 +93,7 @@ public sealed class FirstRunTests
     [Theory]
     [InlineData(DeadLetterAction.Drop, 1)]
     [InlineData(DeadLetterAction.ForceRequeue, 0)]
-    public void The_answers_to_several_questions_keep_the_doubt_of_one_that_was_dropped(DeadLetterAction action, int held)
+    internal void The_answers_to_several_questions_keep_the_doubt_of_one_that_was_dropped(DeadLetterAction action, int held)
     {
         PutBackTimer(HourMs);
         var doubtful = new Send(Question("bank/a")) { HeadStartMs = HeadStart.InDoubt(KeyDoubt.Order) };

@@ -1,7 +1,8 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Migration;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Backups;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;

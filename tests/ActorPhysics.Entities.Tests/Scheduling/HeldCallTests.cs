@@ -1,7 +1,7 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 

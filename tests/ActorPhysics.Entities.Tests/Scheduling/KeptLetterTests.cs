@@ -1,8 +1,9 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -43,7 +44,7 @@ public sealed class KeptLetterTests
 
         Assert.Equal(Verdict.Done, shard.Apply(attempt.ToClose("It is erased.")));
 
-        CallReply closed = Receipts.FirstReply(shard.Machine.Tables, "purse/ben"u8, new EntityRow(), attempt.ToOrigin(), out _)!;
+        CallReply closed = ReceiptTable.FirstReply(shard.Machine.Tables, "purse/ben"u8, new EntityRow(), attempt.ToOrigin(), out _)!;
         Assert.True(EntityDeliverer.ResultOf(attempt, closed).Settlement.IsRefusedByErased);
     }
 

@@ -1,11 +1,11 @@
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Tests.Copying;
-using ActorPhysics.Hosting.Capacity;
+using ActorPhysics.Nodes.Capacity;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Protocol.Ownership;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

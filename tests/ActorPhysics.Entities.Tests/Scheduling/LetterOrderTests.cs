@@ -1,7 +1,10 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Machine.Reports;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -16,7 +19,7 @@ public sealed class LetterOrderTests
     [Theory]
     [InlineData(DeadLetterAction.Requeue)]
     [InlineData(DeadLetterAction.ForceRequeue)]
-    public void More_letters_than_one_command_takes_return_in_the_order_of_their_sending(DeadLetterAction action)
+    internal void More_letters_than_one_command_takes_return_in_the_order_of_their_sending(DeadLetterAction action)
     {
         // The messages of a timer have derived ids, whose order is not that of their sending.
         string[] names = [.. Enumerable.Range(0, 2100).Select(number => $"Note{number}")];

@@ -1,10 +1,12 @@
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Attempts;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Limits;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

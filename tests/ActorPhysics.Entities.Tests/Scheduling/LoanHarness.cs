@@ -1,12 +1,18 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Execution;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Collections;
+using ActorPhysics.Entities.Server.Machine.Formats;
+using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Steps;
+using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Tests.FanOuts;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -52,7 +58,7 @@ public abstract class LoanHarness
     private protected async Task DeliverAsync(TestShard shard, Attempt attempt)
     {
         Origin origin = shard.OriginOf(attempt);
-        if (origin.TimerToken != 0 || Receipts.Find(shard.Machine.Tables, attempt.Item.Call.Key.Span, origin.Receipt.Span) is null)
+        if (origin.TimerToken != 0 || ReceiptTable.Find(shard.Machine.Tables, attempt.Item.Call.Key.Span, origin.Receipt.Span) is null)
         {
             await HandleAsync(shard, attempt.Item.Call, origin, attempt.Item.Id);
         }

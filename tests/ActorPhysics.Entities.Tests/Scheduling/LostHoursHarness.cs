@@ -1,5 +1,6 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,5 +1,6 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 
@@ -45,7 +46,7 @@ public sealed class LostReasonTests
 
     private string ReasonOfNextAttempt(Attempt attempt)
     {
-        Receipt closed = Receipts.Find(_shard.Machine.Tables, attempt.Item.Call.Key.Span, attempt.ToOrigin().Receipt.Span)!;
+        Receipt closed = ReceiptTable.Find(_shard.Machine.Tables, attempt.Item.Call.Key.Span, attempt.ToOrigin().Receipt.Span)!;
         return EntityDeliverer.ResultOf(attempt, closed.Reply).Settlement.Reason;
     }
 }

@@ -1,7 +1,8 @@
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 

@@ -1,9 +1,10 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Migration;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Backups;
+using ActorPhysics.Entities.Server.Machine.Formats;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 

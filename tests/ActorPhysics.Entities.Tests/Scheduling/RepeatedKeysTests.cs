@@ -1,12 +1,14 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Jobs;
-using ActorPhysics.Entities.Machine;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Schedules;
+using ActorPhysics.Entities.Server.Execution;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.Loans;

@@ -1,8 +1,10 @@
-using ActorPhysics.Entities.Machine;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Execution;
+using ActorPhysics.Entities.Server.Machine.Steps;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;

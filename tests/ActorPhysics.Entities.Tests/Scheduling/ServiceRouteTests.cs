@@ -1,6 +1,6 @@
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
 

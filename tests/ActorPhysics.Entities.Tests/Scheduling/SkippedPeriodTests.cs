@@ -1,6 +1,8 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.HourlyLoan;
 

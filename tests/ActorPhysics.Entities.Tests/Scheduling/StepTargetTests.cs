@@ -1,5 +1,5 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.StepRequests;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

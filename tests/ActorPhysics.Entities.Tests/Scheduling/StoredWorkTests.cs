@@ -1,12 +1,14 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -223,7 +225,7 @@ public sealed class StoredWorkTests
         Assert.Null(ReplyTo(sentAt: ReplyTo(Start - 1000)!.Time));
 
         CallReply? ReplyTo(ulong sentAt) =>
-            Receipts.FirstReply(
+            ReceiptTable.FirstReply(
                 shard.Machine.Tables, "a/1"u8, new EntityRow(), new Origin { Receipt = ByteString.CopyFromUtf8("m1"), SentAt = sentAt }, out _);
     }
 }

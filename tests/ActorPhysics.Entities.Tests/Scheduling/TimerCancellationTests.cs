@@ -1,7 +1,8 @@
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Tests.Copying;
 using ActorPhysics.Wire.Protos.Entities;
 

@@ -1,4 +1,5 @@
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;

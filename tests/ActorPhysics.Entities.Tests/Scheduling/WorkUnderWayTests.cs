@@ -1,6 +1,7 @@
-using ActorPhysics.Entities.Machine;
-using ActorPhysics.Entities.Migration;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Core.Outbox;
+using ActorPhysics.Entities.Server.Backups;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

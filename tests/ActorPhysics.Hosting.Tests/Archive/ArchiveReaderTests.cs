@@ -1,5 +1,10 @@
 using ActorPhysics.Client.Tests.Fakes;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Backup.Upkeep;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
 using ActorPhysics.Wire.Backup;
 using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
 
@@ -89,7 +94,7 @@ public sealed class ArchiveReaderTests : WrittenArchive
     public void A_config_group_that_cannot_be_decoded_is_not_taken_for_an_empty_one()
     {
         BackupManifest manifest = ManifestAt(1);
-        manifest = manifest with { Groups = [manifest.Groups[0] with { Machine = Actors.ControlPlane.ConfigMachine.Name }] };
+        manifest = manifest with { Groups = [manifest.Groups[0] with { Machine = ConfigMachine.Name }] };
         var backup = new BackupSections("monday", manifest, _ => new MemoryStream(new byte[200]));
 
         Assert.Contains("config group", Assert.Throws<InvalidDataException>(() => BackupContents.Read(backup)).Message, StringComparison.Ordinal);

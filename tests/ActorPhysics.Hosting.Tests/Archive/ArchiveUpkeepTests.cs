@@ -1,6 +1,8 @@
 using ActorPhysics.Client.Tests.Fakes;
-using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Wire.Backup;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Backup.Upkeep;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

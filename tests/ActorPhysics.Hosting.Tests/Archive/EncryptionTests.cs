@@ -1,7 +1,10 @@
 using System.Security.Cryptography;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Backup.Upkeep;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 
@@ -40,7 +43,7 @@ public sealed class EncryptionTests : WrittenArchive
         RestoreChoice choice = Find(20);
         await DecryptAsync(ArchiveNames.Point(5));
 
-        choice = new ErasureSearch(Objects, (_, _) => choice.LaterErasures, () => new GroupSpool(new MemoryStream())).AddTo(choice);
+        choice = new ArchivedErasureSearch(Objects, (_, _) => choice.LaterErasures, () => new GroupSpool(new MemoryStream())).AddTo(choice);
 
         Assert.Contains("not encrypted", Assert.Single(choice.Warnings), StringComparison.Ordinal);
     }

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorPhysics.Client.Tests.Fakes;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Archive;

@@ -1,7 +1,8 @@
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Hosting.Scrubbing;
-using ActorPhysics.Wire.Backup;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Upkeep;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
+using ActorPhysics.Nodes.Scrubbing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;

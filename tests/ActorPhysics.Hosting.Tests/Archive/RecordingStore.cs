@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

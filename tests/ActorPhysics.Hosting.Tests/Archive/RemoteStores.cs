@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Stores;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Archive;

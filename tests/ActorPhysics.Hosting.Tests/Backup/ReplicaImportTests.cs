@@ -1,13 +1,14 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Snapshots;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines;
+using ActorPhysics.Nodes.Replicas.StateMachines.BuiltIn;
+using ActorPhysics.Nodes.Storage.Journal;
+using ActorPhysics.Nodes.Storage.Snapshots;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Sessions;
 

@@ -1,6 +1,6 @@
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using Microsoft.Extensions.DependencyInjection;
 

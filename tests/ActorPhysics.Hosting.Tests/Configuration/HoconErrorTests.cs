@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Configuration;

@@ -1,7 +1,7 @@
 using System.Text;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Configuration.Binding;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Hocon;
 
 namespace ActorPhysics.Hosting.Tests.Configuration;
 

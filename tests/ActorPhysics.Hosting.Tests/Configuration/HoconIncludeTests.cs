@@ -1,5 +1,5 @@
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 
 namespace ActorPhysics.Hosting.Tests.Configuration;
 

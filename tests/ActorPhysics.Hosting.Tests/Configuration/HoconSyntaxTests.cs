@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Hocon;
 
 namespace ActorPhysics.Hosting.Tests.Configuration;
 

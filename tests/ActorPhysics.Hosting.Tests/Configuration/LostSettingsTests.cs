@@ -1,8 +1,10 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Configuration;
+using ActorPhysics.Nodes.Configuration.Hocon;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Stores;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Configuration.Binding;
 using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Nodes.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Hocon;
 
 namespace ActorPhysics.Hosting.Tests.Configuration;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Nodes.Configuration.Binding;
 
 namespace ActorPhysics.Hosting.Tests.Configuration;
 

@@ -1,8 +1,9 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Verification;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines;
+using ActorPhysics.Nodes.Replicas.StateMachines.BuiltIn;
+using ActorPhysics.Nodes.Verification;
 using ActorPhysics.Protocol.Sessions;
 
 namespace ActorPhysics.Hosting.Tests.Diagnostics;
@@ -20,7 +21,8 @@ public sealed class StoredDigestTests
         using ReplicatedStateCapture capture = new ReplicatedState(new StateMachineDefinition(machine, 1, RegisterMachine.Definition.Create), Group, SessionLimits.Default).Capture(default);
         capture.WriteTo(bytes);
         var name = new SnapshotName(Group, new ReplicaId(1), new LogPosition(new LeaderEpoch(1), new LogIndex(5)));
-        StoredState one = StoredState.OfSnapshot("n1", name, default, bytes.ToArray().Take(ReplicatedStateFormat.PeekBytes).ToArray(), damage: null);
+        VerifiedState one = VerifiedState.OfSnapshot(
+            "n1", name, default, bytes.ToArray().Take(ReplicatedStateFormat.PeekBytes).ToArray(), damage: null);
 
         GroupVerdict verdict = new GroupCheck(Group, [], [one, one with { Source = "n2", Digest = new StateDigest(7) }]).Run();
 

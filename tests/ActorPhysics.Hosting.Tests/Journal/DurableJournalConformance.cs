@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Testing;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 

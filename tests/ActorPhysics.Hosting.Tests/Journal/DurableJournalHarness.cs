@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 
@@ -25,7 +25,7 @@ public abstract class DurableJournalHarness : JournalHarness
     public abstract void FillDisk(bool isFull);
 
     /// <summary>The journal, or the storage exception that opening it threw.</summary>
-    public IJournal? TryOpen()
+    internal IJournal? TryOpen()
     {
         try
         {

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 using static ActorPhysics.Hosting.Tests.Journal.WriteAheadDisk;
 

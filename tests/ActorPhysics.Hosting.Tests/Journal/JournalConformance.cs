@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core;
+using ActorPhysics.Nodes.Replicas.Ports;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 
 namespace ActorPhysics.Hosting.Tests.Journal;

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 
@@ -6,9 +6,9 @@ namespace ActorPhysics.Hosting.Tests.Journal;
 public abstract class JournalHarness : IDisposable
 {
     /// <summary>Opens the journal; the caller closes what was opened before.</summary>
-    public abstract IJournal Open();
+    internal abstract IJournal Open();
 
-    public static void Close(IJournal journal) => (journal as IDisposable)?.Dispose();
+    internal static void Close(IJournal journal) => (journal as IDisposable)?.Dispose();
 
     public virtual void Dispose()
     {

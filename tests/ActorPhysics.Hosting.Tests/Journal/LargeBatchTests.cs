@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 

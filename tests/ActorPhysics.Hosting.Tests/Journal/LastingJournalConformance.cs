@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 
 namespace ActorPhysics.Hosting.Tests.Journal;

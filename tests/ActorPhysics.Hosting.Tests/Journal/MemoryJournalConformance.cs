@@ -1,11 +1,11 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 
 public sealed class MemoryJournalHarness : JournalHarness
 {
-    public override IJournal Open() => new MemoryJournal();
+    internal override IJournal Open() => new MemoryJournal();
 }
 
 public sealed class MemoryJournalConformance : JournalConformance<MemoryJournalHarness>;

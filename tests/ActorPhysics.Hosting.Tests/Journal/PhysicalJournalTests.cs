@@ -1,6 +1,6 @@
-using ActorPhysics.Hosting.Journal;
-using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Storage.Journal;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 
 namespace ActorPhysics.Hosting.Tests.Journal;

@@ -1,7 +1,7 @@
 using System.Text;
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Tests.Journal;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
@@ -13,7 +13,7 @@ public sealed class SqliteHarness : DurableJournalHarness
 
     public override int Stride => 7;
 
-    public override IJournal Open() => _journal = SqliteJournal.Open(_disk, _folder.Path, NullLogger.Instance);
+    internal override IJournal Open() => _journal = SqliteJournal.Open(_disk, _folder.Path, NullLogger.Instance);
 
     public override Dictionary<string, byte[]> ReadFiles() => Directory.EnumerateFiles(_folder.Path)
         .Where(path => !path.EndsWith(".lock", StringComparison.Ordinal))

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 

@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
-using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Storage.Journal;
 using static ActorPhysics.Hosting.Tests.Journal.StreamUser;
 using static ActorPhysics.Hosting.Tests.Journal.WriteAheadDisk;
 

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Tests.Journal;

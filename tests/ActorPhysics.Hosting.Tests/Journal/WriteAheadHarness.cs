@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
@@ -20,7 +20,7 @@ public sealed class WriteAheadHarness : DurableJournalHarness
 
     internal MemoryDisk Disk { get; private set; } = new();
 
-    public override IJournal Open() => WriteAheadJournal.Open(Disk, Folder, Options, NullLogger.Instance);
+    internal override IJournal Open() => WriteAheadJournal.Open(Disk, Folder, Options, NullLogger.Instance);
 
     public override Dictionary<string, byte[]> ReadFiles() => Disk.Files();
 

@@ -1,8 +1,9 @@
 using System.Net.Sockets;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Replicas.Runtime;
 
 namespace ActorPhysics.Hosting.Tests.Loops;
 

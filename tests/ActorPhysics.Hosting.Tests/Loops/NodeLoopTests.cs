@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Loops;
 
 namespace ActorPhysics.Hosting.Tests.Loops;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Nodes.Loops;
 
 namespace ActorPhysics.Hosting.Tests.Loops;
 

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Nodes.Loops;
 
 namespace ActorPhysics.Hosting.Tests.Loops;
 
@@ -20,7 +20,7 @@ public sealed class WakeUpTests
     [Fact]
     public void A_signal_after_the_end_touches_no_descriptor_that_was_reused()
     {
-        WakeUp wakeUp = WakeUp.Create();
+        LoopWakeUp wakeUp = LoopWakeUp.Create();
         wakeUp.Dispose();
         Assert.Throws<ObjectDisposedException>(wakeUp.Signal);
     }

@@ -1,6 +1,6 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Nodes.Monitoring;
 
 namespace ActorPhysics.Hosting.Tests.Monitoring;
 
@@ -21,7 +21,7 @@ public sealed class BacklogTests
         PausedQueues paused = PausedQueues.None.With(name, isPaused);
         var queue = new QueueStatus(name, Pending: 7, dead, new LogTime((ulong)(1_000_000 - (ageSeconds * 1000))));
 
-        IEnumerable<string> notices = new Backlog(paused.Describe([queue]), paused, Now).Notices(["cards"]);
+        IEnumerable<string> notices = new BacklogReading(paused.Describe([queue]), paused, Now).Notices(["cards"]);
 
         Assert.Equal(notice, string.Concat(notices.Select(text => text[..(text.IndexOf(". ", StringComparison.Ordinal) + 1)])));
     }
@@ -29,7 +29,9 @@ public sealed class BacklogTests
     [Fact]
     public void Health_names_a_queue_that_is_full()
     {
-        var backlog = new Backlog([new QueueStatus("cards", 7, Dead: 0, Now), new QueueStatus("mail", 7, Dead: 0, Now)], PausedQueues.None, Now);
+        var backlog =
+            new BacklogReading([new QueueStatus("cards", 7, Dead: 0, Now), new QueueStatus("mail", 7, Dead: 0, Now)],
+                PausedQueues.None, Now);
 
         string notice = Assert.Single(backlog.Notices(["cards", "mail"], isFull: queue => queue == "cards"));
 

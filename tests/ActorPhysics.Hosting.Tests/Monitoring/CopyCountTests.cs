@@ -1,7 +1,7 @@
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
 
 namespace ActorPhysics.Hosting.Tests.Monitoring;
 

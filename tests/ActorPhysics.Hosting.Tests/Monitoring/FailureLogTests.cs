@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Tests.Runtime;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Replicas.Tests.Runtime;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Tests.Monitoring;

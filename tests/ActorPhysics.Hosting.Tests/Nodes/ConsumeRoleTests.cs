@@ -1,10 +1,10 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
-using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Access;
+using ActorPhysics.Nodes.Replicas.StateMachines.BuiltIn;
+using ActorPhysics.Nodes.Replicas.StateMachines.Streams;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Streams;

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 

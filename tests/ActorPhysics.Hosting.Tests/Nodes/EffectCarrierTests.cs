@@ -3,6 +3,8 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Effects;
+using ActorPhysics.Machines.Effects;
+using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 

@@ -1,7 +1,7 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Access;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;

@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Testing;
 

@@ -1,10 +1,12 @@
 using System.Globalization;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Testing;

@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protobuf;

@@ -1,19 +1,19 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text.Json;
-using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.ControlPlane;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
-using NodeReport = ActorPhysics.Protocol.ControlPlane.NodeReport;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
@@ -65,7 +65,10 @@ public sealed class NodeReportTests
         int number = (await cluster.LeaderAsync(Config.Value) % 3) + 1;
         Node follower = cluster[number];
         Task<bool> IsQuiescentAsync() => follower.OnLoopAsync(() => follower.Core.Replicas.ActorOf(Config)!.IsQuiescent);
-        byte[] report = NodeReportCodec.Encode(new NodeReport(follower.Id, $"n{number}", $"127.0.0.1:{cluster.PortOf(number)}", default, 1, IsWhole: false, [], []), knownNodes: 0);
+        byte[] report =
+            NodeReportCodec.Encode(
+                new HostingReport(follower.Id, $"n{number}", $"127.0.0.1:{cluster.PortOf(number)}", default, 1,
+                    IsWhole: false, [], []), knownNodes: 0);
 
         // It may fall asleep again before it is seen awake.
         await TestCluster.UntilAsync(async () =>
@@ -154,12 +157,13 @@ public sealed class NodeReportTests
         await cluster.StartAsync();
         Dictionary<int, Sink> sinks = await SinksAsync(cluster);
         int leader = await cluster.LeaderAsync(Config.Value);
-        var lie = new NodeReport(new NodeId(2), "n2", "127.0.0.1:1", default, 1, IsWhole: true, [], []);
+        var lie = new HostingReport(new NodeId(2), "n2", "127.0.0.1:1", default, 1, IsWhole: true, [], []);
         int liar = leader == 3 ? 1 : 3;
         await TestCluster.UntilAsync(async () => await cluster[liar].OnLoopAsync(() => cluster[liar].IsConnected(new NodeId((ulong)leader))));
 
-        Actors.Ports.PeerAnswer answer = await cluster[liar].AskAsync(
-            new NodeId((ulong)leader), Config, RequestKind.NodeReport, Wire.ControlPlane.NodeReportCodec.Encode(lie, 0), Deadline.Long).Within();
+        PeerAnswer answer = await cluster[liar].AskAsync(
+            new NodeId((ulong)leader), Config, RequestKind.NodeReport,
+                ActorPhysics.Nodes.Replicas.Codecs.NodeReportCodec.Encode(lie, 0), Deadline.Long).Within();
 
         Assert.Equal(liar == 2 ? ResponseOutcome.Ok : ResponseOutcome.NotAuthorized, answer.Outcome);
         Assert.DoesNotContain(sinks[leader].Reports, report => report.Address == lie.Address);
@@ -189,14 +193,15 @@ public sealed class NodeReportTests
         return sinks;
     }
 
-    private static ulong SequenceOf(NodeReport report) => Wire.Protos.NodeReport.Parser.ParseFrom(NodeReportCodec.Encode(report, knownNodes: 0)).Sequence;
+    private static ulong SequenceOf(HostingReport report) =>
+        Wire.Protos.NodeReport.Parser.ParseFrom(NodeReportCodec.Encode(report, knownNodes: 0)).Sequence;
 
     /// <summary>Takes reports as a config actor does, as long as the replica beside it leads.</summary>
     private sealed class Sink(Func<bool> leads, ConcurrentDictionary<NodeId, ClusterNodeStatus> nodes) : INodeReportSink
     {
         private readonly HashSet<NodeId> _heardWhole = [];
 
-        public ConcurrentQueue<NodeReport> Reports { get; } = [];
+        public ConcurrentQueue<HostingReport> Reports { get; } = [];
 
         public ConcurrentDictionary<GroupId, NodeId> Led { get; } = [];
 
@@ -206,7 +211,7 @@ public sealed class NodeReportTests
 
         public ImmutableArray<ClusterNodeStatus> Nodes => [.. nodes.Values.OrderBy(node => node.Node)];
 
-        public ReportReception Take(NodeReport report)
+        public ReportReception Take(HostingReport report)
         {
             if (!leads())
             {

@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Requests;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.Requests;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protobuf;

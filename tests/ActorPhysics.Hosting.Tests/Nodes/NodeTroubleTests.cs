@@ -1,7 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.History;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 

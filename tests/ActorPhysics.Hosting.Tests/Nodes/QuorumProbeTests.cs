@@ -3,7 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.Requests;
 

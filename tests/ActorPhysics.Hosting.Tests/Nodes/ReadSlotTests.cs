@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 

@@ -4,6 +4,8 @@ using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;

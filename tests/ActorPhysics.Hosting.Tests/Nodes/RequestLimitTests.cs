@@ -1,7 +1,7 @@
 using System.Text;
 using System.Threading.Channels;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Requests;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;

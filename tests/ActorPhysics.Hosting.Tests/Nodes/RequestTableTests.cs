@@ -1,10 +1,11 @@
 using System.Text;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Access;
+using ActorPhysics.Nodes.Requests;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;

@@ -1,6 +1,6 @@
 using ActorPhysics.Client;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 

@@ -1,12 +1,14 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.Tests.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Requests;
+using ActorPhysics.Nodes.Transport;
+using ActorPhysics.Replicas.Tests.Runtime;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 

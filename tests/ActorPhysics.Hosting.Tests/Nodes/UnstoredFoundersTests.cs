@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Certificates;
@@ -6,13 +5,15 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Hosting.Journal;
-using ActorPhysics.Hosting.Snapshots;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Codecs;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Journal;
+using ActorPhysics.Nodes.Storage.Snapshots;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Sessions;
-using ActorPhysics.Wire.Journal;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 

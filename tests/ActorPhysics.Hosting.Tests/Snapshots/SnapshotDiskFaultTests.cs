@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Snapshots;
-using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage;
+using ActorPhysics.Nodes.Storage.Snapshots;
 using Microsoft.Extensions.Logging.Abstractions;
 using static ActorPhysics.Hosting.Tests.Snapshots.SnapshotStoreConformance;
 

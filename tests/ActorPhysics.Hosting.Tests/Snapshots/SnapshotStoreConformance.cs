@@ -1,7 +1,7 @@
 using System.Text;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Nodes.Replicas.Ports;
 
 namespace ActorPhysics.Hosting.Tests.Snapshots;
 
@@ -15,7 +15,7 @@ public abstract class SnapshotStoreConformance
     internal static readonly ReplicaId Replica = new(3);
     internal static readonly byte[] Header = Encoding.UTF8.GetBytes("header");
 
-    protected abstract ISnapshotStore CreateStore();
+    private protected abstract ISnapshotStore CreateStore();
 
     internal static SnapshotName Name(ulong index, ulong epoch = 1) =>
         new(Group, Replica, new LogPosition(new LeaderEpoch(epoch), new LogIndex(index)));

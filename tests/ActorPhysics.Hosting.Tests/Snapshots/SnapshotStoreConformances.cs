@@ -1,18 +1,19 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Snapshots;
 using ActorPhysics.Hosting.Tests.Storage;
+using ActorPhysics.Machines.Snapshots;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Storage.Snapshots;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Tests.Snapshots;
 
 public sealed class MemorySnapshotStoreConformance : SnapshotStoreConformance
 {
-    protected override ISnapshotStore CreateStore() => new MemorySnapshotStore();
+    private protected override ISnapshotStore CreateStore() => new MemorySnapshotStore();
 }
 
 public sealed class FileSnapshotStoreConformance : SnapshotStoreConformance
 {
-    protected override ISnapshotStore CreateStore() => new FileSnapshotStore(new MemoryDisk(), Folder, ChunkBytes, NullLogger.Instance);
+    private protected override ISnapshotStore CreateStore() => new FileSnapshotStore(new MemoryDisk(), Folder, ChunkBytes, NullLogger.Instance);
 }
 
 public sealed class PhysicalSnapshotStoreConformance : SnapshotStoreConformance, IDisposable
@@ -46,5 +47,5 @@ public sealed class PhysicalSnapshotStoreConformance : SnapshotStoreConformance,
         }
     }
 
-    protected override ISnapshotStore CreateStore() => new FileSnapshotStore(_folder.Of($"store {_stores++}"), ChunkBytes);
+    private protected override ISnapshotStore CreateStore() => new FileSnapshotStore(_folder.Of($"store {_stores++}"), ChunkBytes);
 }

@@ -1,5 +1,5 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Storage;
 
 namespace ActorPhysics.Hosting.Tests.Storage;
 

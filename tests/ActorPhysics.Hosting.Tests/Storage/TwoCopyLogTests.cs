@@ -1,5 +1,5 @@
 using System.Text;
-using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Nodes.Storage;
 
 namespace ActorPhysics.Hosting.Tests.Storage;
 

@@ -1,9 +1,10 @@
-using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Handoffs;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
+using ActorPhysics.Machines.Snapshots;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines.Handoffs;
+using ActorPhysics.Nodes.Replicas.Stores;
 
 namespace ActorPhysics.Hosting.Tests.Stores;
 

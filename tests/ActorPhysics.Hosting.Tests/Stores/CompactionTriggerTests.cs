@@ -1,5 +1,5 @@
 using System.Text;
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Machines.Stores;
 
 namespace ActorPhysics.Hosting.Tests.Stores;
 

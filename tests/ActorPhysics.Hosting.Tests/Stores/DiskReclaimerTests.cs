@@ -1,6 +1,7 @@
-using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Capacity;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 
 namespace ActorPhysics.Hosting.Tests.Stores;
 

@@ -1,9 +1,10 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Snapshots;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines;
+using ActorPhysics.Nodes.Replicas.StateMachines.BuiltIn;
+using ActorPhysics.Nodes.Replicas.Stores;
+using ActorPhysics.Nodes.Storage.Snapshots;
 using ActorPhysics.Protocol.Sessions;
 
 namespace ActorPhysics.Hosting.Tests.Stores;

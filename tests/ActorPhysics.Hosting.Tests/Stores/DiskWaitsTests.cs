@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.Stores;
+using ActorPhysics.Nodes.Replicas.Stores;
 
 namespace ActorPhysics.Hosting.Tests.Stores;
 

@@ -1,12 +1,12 @@
 using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.StateMachines.BuiltIn;
+using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Model = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;

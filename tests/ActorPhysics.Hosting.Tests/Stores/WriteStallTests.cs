@@ -1,5 +1,6 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Stores;

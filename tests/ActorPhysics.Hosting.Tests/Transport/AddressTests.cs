@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Dialing;
 
 namespace ActorPhysics.Hosting.Tests.Transport;

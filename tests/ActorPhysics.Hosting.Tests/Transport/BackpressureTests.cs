@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Threading.Channels;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Frames;
 
 namespace ActorPhysics.Hosting.Tests.Transport;

@@ -1,6 +1,6 @@
 using System.Net;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Transport;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 
 namespace ActorPhysics.Hosting.Tests.Transport;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Frames;
 
 namespace ActorPhysics.Hosting.Tests.Transport;

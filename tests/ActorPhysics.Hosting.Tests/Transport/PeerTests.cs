@@ -1,8 +1,8 @@
 using System.Net;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;

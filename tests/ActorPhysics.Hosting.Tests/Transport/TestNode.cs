@@ -1,10 +1,10 @@
 using System.Net;
 using System.Threading.Channels;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Loops;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Hosting.Tests.Transport;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Frames;
 
 namespace ActorPhysics.Hosting.Tests.Transport;

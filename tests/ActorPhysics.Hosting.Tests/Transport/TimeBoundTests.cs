@@ -1,5 +1,5 @@
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Frames;
 

@@ -1,4 +1,4 @@
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Tests.Transport;

@@ -1,5 +1,5 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Nodes.Backup.Archive;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 

@@ -1,9 +1,10 @@
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Testing;
-using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Archive;

@@ -4,8 +4,8 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Nodes.Backup.Restore;
 using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 

@@ -1,8 +1,13 @@
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Bases;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Backup.Stores;
+using ActorPhysics.Nodes.Backup.Upkeep;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 

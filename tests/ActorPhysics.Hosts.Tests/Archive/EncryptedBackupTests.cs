@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Cli.Tests;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;

@@ -1,8 +1,8 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Bft;
@@ -47,8 +47,10 @@ public sealed class ByzantineBackupTests : IDisposable
     {
         TestKeys keys = await TestKeys.CreateAsync(PathOf("keys"), "signed");
         BftGroup group = GroupKeys.Load(keys.PublicKeys).Rules;
-        Vote VoteOf(ulong member, byte state) => group.Sign(BackupAttestation.StatementOf(cut: 7, [state]), new NodeId(member), SigningKey.Load(keys.KeyOf($"n{member}")));
-        (Vote lie, Vote truth) = (VoteOf(1, state: 0), VoteOf(2, state: 1));
+        BftVote VoteOf(ulong member, byte state) =>
+            group.Sign(BackupAttestation.StatementOf(cut: 7, [state]), new NodeId(member),
+                SigningKey.Load(keys.KeyOf($"n{member}")));
+        (BftVote lie, BftVote truth) = (VoteOf(1, state: 0), VoteOf(2, state: 1));
 
         Assert.Null(ByzantineExport.AgreedBy(group, cut: 7, [lie, lie, lie with { Author = new NodeId(3) }, truth]));
         Assert.Null(ByzantineExport.AgreedBy(group, cut: 8, [truth, VoteOf(3, state: 1)]));

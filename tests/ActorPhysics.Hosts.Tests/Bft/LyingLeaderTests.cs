@@ -1,9 +1,9 @@
 using System.Text;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Machines;
@@ -49,6 +49,6 @@ public sealed class LyingLeaderTests
             _ => message,
         });
 
-        Vote Resign(Vote vote, Digest block) => group.Sign(vote.Statement with { Digest = block }, vote.Author, stolen);
+        BftVote Resign(BftVote vote, Digest block) => group.Sign(vote.Statement with { Digest = block }, vote.Author, stolen);
     }
 }

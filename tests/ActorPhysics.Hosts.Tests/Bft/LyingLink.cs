@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Core.Bft;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Frames;

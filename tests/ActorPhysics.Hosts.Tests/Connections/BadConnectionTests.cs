@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Hosting.Tests.Transport;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Testing;
 using Akka.Actor;
 

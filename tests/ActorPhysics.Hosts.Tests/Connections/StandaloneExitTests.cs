@@ -1,7 +1,8 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes;
 using ActorPhysics.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Akka;
 using ActorPhysics.Hosting.Tests.Transport;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Event;

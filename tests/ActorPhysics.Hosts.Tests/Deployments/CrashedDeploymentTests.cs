@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 

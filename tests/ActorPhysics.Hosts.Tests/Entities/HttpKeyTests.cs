@@ -7,7 +7,7 @@ using System.Text.Json.Serialization;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Http;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Json;
 using ActorPhysics.Wire.Machines;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;

@@ -1,8 +1,8 @@
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.Replicas.Prefetching;
-using ActorPhysics.Actors.Runtime;
-using ActorPhysics.Actors.Tests.Runtime;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Prefetching;
+using ActorPhysics.Replicas.Tests.Runtime;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Tests.Runtime;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Replicas.Tests.Runtime;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosts.Tests.Entities;

@@ -6,6 +6,7 @@ using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Machines.Effects;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Machines.Runtime;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 

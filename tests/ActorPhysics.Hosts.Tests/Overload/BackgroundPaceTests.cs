@@ -1,7 +1,7 @@
-using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Capacity;
+using ActorPhysics.Entities.Server.Import;
+using ActorPhysics.Nodes.Capacity;
 
 namespace ActorPhysics.Hosts.Tests.Overload;
 

@@ -1,7 +1,7 @@
-using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Overload;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,8 +1,10 @@
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Causal;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Line.Inputs;
 

@@ -492,9 +492,11 @@ internal sealed class AbstractCluster
             .. _former.Where(former => former.Leader == node.Record.Node).Select(former => former.Last),
         ];
         _former.RemoveAll(former => former.Leader == node.Record.Node && _random.OneIn(4));
-        ImmutableArray<HostedReplica> hosted = [.. node.Hosted.Select(pair => new HostedReplica(pair.Key, _groups[pair.Key].Configuration.Incarnation, pair.Value))];
+        ImmutableArray<ReplicaOnNode> hosted =
+            [.. node.Hosted.Select(
+                pair => new ReplicaOnNode(pair.Key, _groups[pair.Key].Configuration.Incarnation, pair.Value))];
         NodeRecord record = node.Record;
-        var report = new NodeReport(record.Node, record.Name, record.Address, record.Zone, record.Weight, isWhole, led, isWhole ? hosted : []);
+        var report = new HostingReport(record.Node, record.Name, record.Address, record.Zone, record.Weight, isWhole, led, isWhole ? hosted : []);
         Later(() => Step(new ReportArrived(_now, report)));
     }
 }

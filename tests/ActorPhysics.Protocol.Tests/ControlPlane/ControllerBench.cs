@@ -53,7 +53,10 @@ public abstract class ControllerBench(bool plans = false)
     }
 
     private protected void Report(NodeId node, params GroupReport[] led) =>
-        Controller.Step(new ReportArrived(Now, new NodeReport(node, $"n{node.Value}", $"n{node.Value}:1", default, 1, IsWhole: true, [.. led], [])), Effects);
+        Controller.Step(
+            new ReportArrived(
+                Now, new HostingReport(
+                    node, $"n{node.Value}", $"n{node.Value}:1", default, 1, IsWhole: true, [.. led], [])), Effects);
 
     private protected void End(SendOrder order, OrderEnd end) => Controller.Step(new OrderEnded(Now, order.Number, new OrderOutcome(end)), Effects);
 

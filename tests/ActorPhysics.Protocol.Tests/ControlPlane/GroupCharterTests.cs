@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;

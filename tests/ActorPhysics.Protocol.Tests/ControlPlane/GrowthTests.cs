@@ -36,7 +36,7 @@ public sealed class GrowthTests : ControllerBench
     {
         TakeOffice();
 
-        SendOrder[] joins = Tick(Voters(4), Fit(1), Fit(2), Fit(3), Fit(4) with { Weight = NodeReport.NoWeight });
+        SendOrder[] joins = Tick(Voters(4), Fit(1), Fit(2), Fit(3), Fit(4) with { Weight = HostingReport.NoWeight });
 
         Assert.Equal([1UL, 2], joins.Where(sent => sent.Order is JoinOrder).Select(sent => sent.To.Value));
         Assert.Contains(new SetReplicas("orders", 3), Proposed());
@@ -71,7 +71,7 @@ public sealed class GrowthTests : ControllerBench
     public void Nothing_grows_while_the_third_node(string plight)
     {
         TakeOffice();
-        NodeReport[] third = plight switch
+        HostingReport[] third = plight switch
         {
             "catches up" => [Fit(3) with { DeclinesLeaders = true }],
             "runs an older release" => [Fit(3) with { KnowsSetReplicas = false }],
@@ -127,7 +127,7 @@ public sealed class GrowthTests : ControllerBench
         Assert.Equal(isDurable, state.HasPromisedCopies(group with { Configuration = Anew(group, incarnation: 7, new NodeId(1)) }));
     }
 
-    private static NodeReport Fit(ulong node) =>
+    private static HostingReport Fit(ulong node) =>
         new(new NodeId(node), $"n{node}", $"n{node}:1", default, 1, IsWhole: true, [], []) { KnowsSetReplicas = true };
 
     private static GroupConfiguration Voters(params ulong[] nodes) => GroupConfiguration.Create(
@@ -149,7 +149,7 @@ public sealed class GrowthTests : ControllerBench
     private IEnumerable<ConfigCommand> Proposed() => Effects.OfType<ProposeCommand>().Select(effect => effect.Command);
 
     /// <summary>The orders about the config group in the next planning period.</summary>
-    private SendOrder[] Tick(GroupConfiguration own, params NodeReport[] reports)
+    private SendOrder[] Tick(GroupConfiguration own, params HostingReport[] reports)
     {
         Effects.Clear();
         _now += TimeSpan.FromSeconds(1);

@@ -23,5 +23,6 @@ public sealed class LateReportTests : ControllerBench
         Assert.Equal(isTaken, !sight.Find(group.Group, group.Configuration.Incarnation)!.Report.IsCommitted);
     }
 
-    private static NodeReport Reporting(GroupReport led, ulong sequence) => new(new NodeId(1), "n1", "n1:1", default, 1, IsWhole: false, [led], []) { Sequence = sequence };
+    private static HostingReport Reporting(GroupReport led, ulong sequence) =>
+        new(new NodeId(1), "n1", "n1:1", default, 1, IsWhole: false, [led], []) { Sequence = sequence };
 }

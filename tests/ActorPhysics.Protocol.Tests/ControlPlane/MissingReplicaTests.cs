@@ -120,8 +120,8 @@ public sealed class MissingReplicaTests : ControllerBench
         Report(new NodeId(3));
         Assert.Empty(OrdersAfter(TimeSpan.FromSeconds(1)));
 
-        var late = new HostedReplica(group.Group, group.Charter.Incarnation, new ReplicaId(3));
-        Controller.Step(new ReportArrived(Now, new NodeReport(new NodeId(3), "n3", "n3:1", default, 1, IsWhole: false, [], [late])), Effects);
+        var late = new ReplicaOnNode(group.Group, group.Charter.Incarnation, new ReplicaId(3));
+        Controller.Step(new ReportArrived(Now, new HostingReport(new NodeId(3), "n3", "n3:1", default, 1, IsWhole: false, [], [late])), Effects);
 
         SendOrder order = Assert.Single(Sent());
         Assert.Equal((new NodeId(3), group.Group), (order.To, Assert.IsType<RetireOrder>(order.Order).Group));
@@ -232,8 +232,11 @@ public sealed class MissingReplicaTests : ControllerBench
 
     private void ReportHosted(ulong node, GroupRecord group, ulong replica)
     {
-        var hosted = new HostedReplica(group.Group, group.Charter.Incarnation, new ReplicaId(replica));
-        Controller.Step(new ReportArrived(Now, new NodeReport(new NodeId(node), $"n{node}", $"n{node}:1", default, 1, IsWhole: true, [], [hosted])), Effects);
+        var hosted = new ReplicaOnNode(group.Group, group.Charter.Incarnation, new ReplicaId(replica));
+        Controller.Step(
+            new ReportArrived(
+                Now, new HostingReport(
+                    new NodeId(node), $"n{node}", $"n{node}:1", default, 1, IsWhole: true, [], [hosted])), Effects);
     }
 
     /// <summary>Lets the controller notice what is missing, and then hear that the group's data still exists.</summary>

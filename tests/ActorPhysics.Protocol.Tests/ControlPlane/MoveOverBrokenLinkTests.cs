@@ -54,5 +54,8 @@ public sealed class MoveOverBrokenLinkTests : ControllerBench
     }
 
     private void ReportUnlinked(NodeId node, params NodeId[] unlinked) =>
-        Controller.Step(new ReportArrived(Now, new NodeReport(node, $"{node}", $"{node}:1", default, 1, IsWhole: true, [], []) { Unlinked = [.. unlinked] }), Effects);
+        Controller.Step(
+            new ReportArrived(
+                Now, new HostingReport(node, $"{node}", $"{node}:1", default, 1, IsWhole: true, [],
+                    []) { Unlinked = [.. unlinked] }), Effects);
 }

@@ -23,7 +23,7 @@ public sealed class RestartedNodeTests : ControllerBench
         Report(new NodeId(2), groups[3..]);
     }
 
-    private static NodeReport Ready => new(Restarted, "n3", "n3:1", default, 1, IsWhole: true, [], []);
+    private static HostingReport Ready => new(Restarted, "n3", "n3:1", default, 1, IsWhole: true, [], []);
 
     [Fact]
     public void A_node_gets_leaders_only_once_it_has_caught_up()
@@ -74,7 +74,7 @@ public sealed class RestartedNodeTests : ControllerBench
         Controller.Step(new StateDecided(Now, _state), Effects);
     }
 
-    private BeginMove[] TransfersAfter(NodeReport report)
+    private BeginMove[] TransfersAfter(HostingReport report)
     {
         Controller.Step(new ReportArrived(Now, report), Effects);
         OrdersAfter(new ConfigPolicy().PlanEvery);

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -15,7 +16,7 @@ public sealed class ShardSplitterTests : ControllerBench
     private ConfigController _controller = null!;
     private ConfigState _state = ConfigState.Empty;
     private MonotonicTime _now = MonotonicTime.FromMilliseconds(1_000);
-    private Func<NodeReport, NodeReport?> _edit = report => report;
+    private Func<HostingReport, HostingReport?> _edit = report => report;
 
     private ShardMap Map => _state.Spaces["orders"].Map;
 
@@ -195,7 +196,7 @@ public sealed class ShardSplitterTests : ControllerBench
         _bytesByShard[2] = 10 * Limit;
         _bytesByShard[3] = 2 * Limit;
         ReportCopying(isPurging: false);
-        Func<NodeReport, NodeReport?> copying = _edit;
+        Func<HostingReport, HostingReport?> copying = _edit;
         _edit = report => copying(report with { DiskRoomBytes = report.Node.Value == 3 ? roomBytes : null });
 
         Assert.Equal(chosen, Pass(CalmPeriods)?.Shard.Value);
@@ -278,7 +279,7 @@ public sealed class ShardSplitterTests : ControllerBench
         for (int period = 0; period < periods; period++)
         {
             _now += TimeSpan.FromSeconds(1);
-            foreach (NodeReport report in _state.Nodes.Values.Select(ReportOf).Select(_edit).OfType<NodeReport>())
+            foreach (HostingReport report in _state.Nodes.Values.Select(ReportOf).Select(_edit).OfType<HostingReport>())
             {
                 _controller.Step(new ReportArrived(_now, report), Effects);
             }
@@ -290,7 +291,7 @@ public sealed class ShardSplitterTests : ControllerBench
     }
 
     /// <summary>Node 1 leads every shard.</summary>
-    private NodeReport ReportOf(NodeRecord node) =>
+    private HostingReport ReportOf(NodeRecord node) =>
         new(node.Node, node.Name, node.Address, default, 1, IsWhole: true, node.Node.Value == 1 ? [.. Map.Shards.Select(ReportOf)] : [], [])
         {
             KnowsSetReplicas = true,

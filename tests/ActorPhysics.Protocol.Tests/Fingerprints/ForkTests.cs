@@ -28,12 +28,12 @@ public sealed class ForkTests
     {
         var run = new StressRun(seed);
         List<string> expected = [];
-        Fingerprint expectedAfter = default;
+        StateFingerprint expectedAfter = default;
         int compared = 0;
         run.Cluster.BeforeStep = (replica, input) =>
         {
             LineReplica line = replica.Line!;
-            Fingerprint before = Digests.Of(line);
+            StateFingerprint before = Digests.Of(line);
             LineReplica fork = line.Fork();
             Assert.Equal(before, Digests.Of(fork));
 
@@ -61,9 +61,9 @@ public sealed class ForkTests
         Cluster cluster = Cluster.Started(Groups.Majority(3));
         cluster.Elect(1);
         LineReplica line = cluster[2].Line!;
-        Fingerprint before = Digests.Of(line);
+        StateFingerprint before = Digests.Of(line);
 
-        line.Step(new ReadRequested(default, Reads.ReadLevel.Follower, []), []);
+        line.Step(new ReadRequested(default, Reads.LineReadLevel.Follower, []), []);
 
         Assert.Equal(before, Digests.Of(line));
     }
@@ -99,9 +99,9 @@ public sealed class ForkTests
 
 internal static class Digests
 {
-    public static Fingerprint Of(LineReplica line, MonotonicTime asOf = default, ReplicaRenaming? renaming = null)
+    public static StateFingerprint Of(LineReplica line, MonotonicTime asOf = default, ReplicaRenaming? renaming = null)
     {
-        var digest = new StateDigest(renaming ?? ReplicaRenaming.Identity, asOf);
+        var digest = new FingerprintBuilder(renaming ?? ReplicaRenaming.Identity, asOf);
         line.DigestTo(digest);
         return digest.Result;
     }

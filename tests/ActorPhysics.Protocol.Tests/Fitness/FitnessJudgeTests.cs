@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Fitness;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Fitness;
 

@@ -156,7 +156,7 @@ internal sealed class Cluster
         return Ledger[text];
     }
 
-    public ClientRequest Read(int id, ReadLevel level, string name)
+    public ClientRequest Read(int id, LineReadLevel level, string name)
     {
         SimulatedReplica replica = this[id];
         RequestToken token = Ledger.Open(RequestKind.Read, name, replica.Id, level);

@@ -26,14 +26,14 @@ internal enum Outcome
 }
 
 /// <summary>One client's request and what came of it.</summary>
-internal sealed class ClientRequest(RequestKind kind, string name, ReplicaId askedOf, ReadLevel level, LogIndex acknowledgedBefore)
+internal sealed class ClientRequest(RequestKind kind, string name, ReplicaId askedOf, LineReadLevel level, LogIndex acknowledgedBefore)
 {
     public RequestKind Kind { get; } = kind;
 
     /// <summary>For a write also the command itself.</summary>
     public string Name { get; } = name;
     public ReplicaId AskedOf { get; } = askedOf;
-    public ReadLevel Level { get; } = level;
+    public LineReadLevel Level { get; } = level;
 
     /// <summary>The highest write that some client knew to be done when this request was made: a linearizable read must observe it.</summary>
     public LogIndex AcknowledgedBefore { get; } = acknowledgedBefore;
@@ -56,7 +56,7 @@ internal sealed class Ledger
 
     public ClientRequest this[string name] => _byName[name];
 
-    public RequestToken Open(RequestKind kind, string name, ReplicaId askedOf, ReadLevel level = ReadLevel.Strong)
+    public RequestToken Open(RequestKind kind, string name, ReplicaId askedOf, LineReadLevel level = LineReadLevel.Strong)
     {
         var token = new RequestToken(askedOf.Value, (ulong)_byToken.Count);
         var request = new ClientRequest(kind, name, askedOf, level, AcknowledgedThrough);

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Assignments;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -121,7 +122,7 @@ public sealed class AssignedTests
         BecomePrimary();
         Acknowledge(2);
         Write();
-        _replica.Step(new ReadRequested(_replica.Now, ReadLevel.Strong, [new RequestToken(2, 1)]));
+        _replica.Step(new ReadRequested(_replica.Now, LineReadLevel.Strong, [new RequestToken(2, 1)]));
         _replica.Step(new EntriesApplied(_replica.Now, new LogIndex(2)));
         Assert.Empty(_replica.Effects.OfType<ServeReads>());
 
@@ -409,7 +410,7 @@ public sealed class AssignedTests
         _replica.Persist();
     }
 
-    private void Read() => _replica.Step(new ReadRequested(_replica.Now, ReadLevel.Strong, [new RequestToken(2, 1)]));
+    private void Read() => _replica.Step(new ReadRequested(_replica.Now, LineReadLevel.Strong, [new RequestToken(2, 1)]));
 
     private void LoseBackupDuringWrite()
     {

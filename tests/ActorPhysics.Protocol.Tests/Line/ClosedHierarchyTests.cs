@@ -157,7 +157,7 @@ public sealed class ClosedHierarchyTests
         yield return new TimerFired(now, LineTimer.Election);
         yield return new RecordsDurable(now, default);
         yield return new WriteRequested(now, default, "x"u8.ToArray(), [Token]);
-        yield return new ReadRequested(now, ReadLevel.Strong, [Token]);
+        yield return new ReadRequested(now, LineReadLevel.Strong, [Token]);
         yield return new TransferRequested(now, Token, new ReplicaId(2));
         yield return new MembershipRequested(now, Token, replica.Configuration.Epoch, new MembershipTarget(replica.Configuration.Members, replica.Configuration.Quorums.Rule));
         yield return new StateWanted(now);

@@ -261,9 +261,9 @@ public sealed class CommitTests
         ReplicaUnderTest leader = Leading(epoch: 5, [At(4, 1)]);
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(1)));
 
-        leader.Step(new Protocol.Line.Inputs.ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        leader.Step(new Protocol.Line.Inputs.ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 1)]));
         Assert.Equal(Refusal.NoLease, leader.Single<RefuseRequests>().Refusal);
-        leader.Step(new Protocol.Line.Inputs.ReadRequested(leader.Now, ReadLevel.Strong, [new(1, 2)]));
+        leader.Step(new Protocol.Line.Inputs.ReadRequested(leader.Now, LineReadLevel.Strong, [new(1, 2)]));
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(2)));
         Assert.Empty(leader.Effects.OfType<ServeReads>());
 

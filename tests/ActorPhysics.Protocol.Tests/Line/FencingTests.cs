@@ -122,7 +122,7 @@ public sealed class FencingTests
     {
         ReplicaUnderTest leader = Leading(epoch: 5, []);
         leader.Write("x");
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Strong, [new RequestToken(9, 9)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Strong, [new RequestToken(9, 9)]));
 
         leader.Hear(new EpochFenced(leader.From(2, 6)));
 

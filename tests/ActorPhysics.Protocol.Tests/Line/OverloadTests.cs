@@ -75,9 +75,9 @@ public sealed class OverloadTests
         int leader = cluster.Leader!.Number;
         cluster.Advance(cluster.Options.LeaseDuration);
 
-        Assert.Equal(Refusal.NoLease, cluster.Read(leader, ReadLevel.Lease, "lapsed").Refusal);
+        Assert.Equal(Refusal.NoLease, cluster.Read(leader, LineReadLevel.Lease, "lapsed").Refusal);
         cluster.Settle();
-        Assert.NotEqual(LogIndex.Zero, cluster.Read(leader, ReadLevel.Lease, "renewed").AnsweredAt);
+        Assert.NotEqual(LogIndex.Zero, cluster.Read(leader, LineReadLevel.Lease, "renewed").AnsweredAt);
     }
 
     private static Cluster Started(int voters, LoadAllowance allowance, bool quiesces = true)

@@ -88,7 +88,7 @@ public sealed class QuorumSystemTests
             Cluster cluster = Cluster.Started(configuration);
             cluster.Elect(1);
             cluster.Partition([.. configuration.Quorums.ReplicasOf(present)]);
-            ClientRequest read = cluster.Read(1, Protocol.Reads.ReadLevel.Strong, "r");
+            ClientRequest read = cluster.Read(1, Protocol.Reads.LineReadLevel.Strong, "r");
             cluster.Settle();
 
             bool done = read.Outcome == Outcome.Done;
@@ -131,7 +131,7 @@ public sealed class QuorumSystemTests
         {
             Cluster cluster = Cluster.Started(configuration);
             cluster.Elect(1);
-            ClientRequest read = cluster.Read((int)configuration.Quorums.Members[position].Value, ReadLevel.Strong, "r");
+            ClientRequest read = cluster.Read((int)configuration.Quorums.Members[position].Value, LineReadLevel.Strong, "r");
             cluster.Deliver(Assert.Single(cluster.Network.TakeAll(message => message is ReadIndexRequest)));
             bool hasSentRound = cluster.Network.TakeAll(message => message is Heartbeat).Count > 0;
             cluster.Settle();

@@ -21,7 +21,7 @@ public sealed class ReadTests
     {
         ReplicaUnderTest leader = Serving();
         leader.Fire(LineTimer.Heartbeat);
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Strong, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Strong, [new(1, 1)]));
         Assert.Empty(leader.Effects.OfType<ServeReads>());
 
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(2)));
@@ -39,10 +39,10 @@ public sealed class ReadTests
     public void Reads_that_arrive_together_share_one_round()
     {
         ReplicaUnderTest leader = Serving();
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Strong, [new(1, 1), new(1, 2)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Strong, [new(1, 1), new(1, 2)]));
         Assert.Equal(2, leader.Sent.OfType<Heartbeat>().Count());
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Strong, [new(1, 3)]));
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Strong, [new(1, 4)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Strong, [new(1, 3)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Strong, [new(1, 4)]));
         Assert.Empty(leader.Sent);
 
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(2)));
@@ -57,7 +57,7 @@ public sealed class ReadTests
     public void An_answer_to_a_round_that_was_never_sent_confirms_nothing()
     {
         ReplicaUnderTest leader = Serving();
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Strong, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Strong, [new(1, 1)]));
 
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(99)));
 
@@ -74,12 +74,12 @@ public sealed class ReadTests
         leader.Pass(TimeSpan.FromMilliseconds(40));
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(2)));
 
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 1)]));
         Assert.Equal(sentAt + leader.Options.LeaderLease, leader.Single<ServeReads>().AnswerBefore);
         Assert.True(leader.Options.LeaderLease < leader.Options.LeaseDuration);
 
         leader.Pass(leader.Options.LeaderLease - TimeSpan.FromMilliseconds(40));
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 2)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 2)]));
         Assert.Equal(Refusal.NoLease, leader.Single<RefuseRequests>().Refusal);
     }
 
@@ -92,7 +92,7 @@ public sealed class ReadTests
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(2)));
 
         leader.Pass(TimeSpan.FromSeconds(30));
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 1)]));
 
         Assert.Equal(Refusal.NoLease, leader.Single<RefuseRequests>().Refusal);
     }
@@ -150,7 +150,7 @@ public sealed class ReadTests
         leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(2)));
         leader.Step(new TimerFired(leader.Now + TimeSpan.FromSeconds(1), LineTimer.Election));
 
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 1)]));
 
         Assert.Equal(Refusal.NoLease, leader.Single<RefuseRequests>().Refusal);
     }
@@ -160,7 +160,7 @@ public sealed class ReadTests
     {
         ReplicaUnderTest leader = Serving(new LineOptions { LeaseReads = false });
 
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 1)]));
 
         Assert.Equal(Refusal.NoLease, leader.Single<RefuseRequests>().Refusal);
     }
@@ -171,10 +171,10 @@ public sealed class ReadTests
     {
         ReplicaUnderTest follower = Holding(epoch: 5, [At(5, 1)]);
 
-        follower.Step(new ReadRequested(follower.Now, ReadLevel.Follower, [new(1, 1)]));
+        follower.Step(new ReadRequested(follower.Now, LineReadLevel.Follower, [new(1, 1)]));
 
         ServeReads serve = follower.Single<ServeReads>();
-        Assert.Equal((ReadLevel.Follower, LogIndex.Zero, null), (serve.Level, serve.Frontier, serve.Certificate));
+        Assert.Equal((LineReadLevel.Follower, LogIndex.Zero, null), (serve.Level, serve.Frontier, serve.Certificate));
     }
 
     [Fact]
@@ -184,9 +184,9 @@ public sealed class ReadTests
         ReplicaUnderTest follower = Holding(epoch: 5, []);
         follower.Hear(follower.Append(2, 5, default, [At(5, 1), At(5, 2)]));
         follower.Persist();
-        follower.Step(new ReadRequested(follower.Now, ReadLevel.Strong, [new(1, 1)]));
+        follower.Step(new ReadRequested(follower.Now, LineReadLevel.Strong, [new(1, 1)]));
         ReadIndexRequest asked = Assert.IsType<ReadIndexRequest>(Assert.Single(follower.Sent));
-        follower.Step(new ReadRequested(follower.Now, ReadLevel.Strong, [new(1, 2)]));
+        follower.Step(new ReadRequested(follower.Now, LineReadLevel.Strong, [new(1, 2)]));
         Assert.Empty(follower.Sent);
 
         follower.Hear(new ReadIndexAnswer(follower.From(2, 5), asked.Token, ByRound(follower, At(5, 2))));
@@ -203,7 +203,7 @@ public sealed class ReadTests
         ReplicaUnderTest follower = Holding(epoch: 5, []);
         follower.Hear(follower.Append(2, 5, default, [At(5, 1)]));
         follower.Persist();
-        follower.Step(new ReadRequested(follower.Now, ReadLevel.Strong, [new(1, 1)]));
+        follower.Step(new ReadRequested(follower.Now, LineReadLevel.Strong, [new(1, 1)]));
         ReadIndexRequest asked = Assert.IsType<ReadIndexRequest>(Assert.Single(follower.Sent));
         ReadIndexEvidence honest = ByRound(follower, At(5, 1));
 
@@ -218,7 +218,7 @@ public sealed class ReadTests
         ReplicaUnderTest follower = Holding(epoch: 5, []);
         follower.Hear(follower.Append(2, 5, default, [At(5, 1)]));
         follower.Persist();
-        follower.Step(new ReadRequested(follower.Now, ReadLevel.Strong, [new(1, 1)]));
+        follower.Step(new ReadRequested(follower.Now, LineReadLevel.Strong, [new(1, 1)]));
         ReadIndexRequest asked = Assert.IsType<ReadIndexRequest>(Assert.Single(follower.Sent));
 
         follower.Hear(new ReadIndexAnswer(follower.From(2, 5), new ReadIndexToken(asked.Token.Value + 1), ByRound(follower, At(5, 1))));
@@ -236,7 +236,7 @@ public sealed class ReadTests
 
         ReadIndexAnswer answer = Assert.IsType<ReadIndexAnswer>(Assert.Single(leader.Sent));
         Assert.Equal(new LogIndex(1), ReadCertificate.TryProve(answer.Evidence!, leader.Configuration)!.ReadIndex);
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 1)]));
         Assert.Equal(Refusal.NoLease, leader.Single<RefuseRequests>().Refusal);
     }
 
@@ -261,7 +261,7 @@ public sealed class ReadTests
         List<ReadIndexToken> questions = [];
         for (uint read = 1; read <= 3; read++)
         {
-            follower.Step(new ReadRequested(follower.Now + TimeSpan.FromMilliseconds(10 * read), ReadLevel.Strong, [new(1, read)]));
+            follower.Step(new ReadRequested(follower.Now + TimeSpan.FromMilliseconds(10 * read), LineReadLevel.Strong, [new(1, read)]));
             questions.Add(Assert.IsType<ReadIndexRequest>(Assert.Single(follower.Sent)).Token);
         }
 
@@ -293,7 +293,7 @@ public sealed class ReadTests
     {
         ReplicaUnderTest follower = Holding(epoch: 5, []);
 
-        follower.Step(new ReadRequested(follower.Now, ReadLevel.Strong, [new(1, 1)]));
+        follower.Step(new ReadRequested(follower.Now, LineReadLevel.Strong, [new(1, 1)]));
 
         Assert.Equal(Refusal.NotLeader, follower.Single<RefuseRequests>().Refusal);
     }

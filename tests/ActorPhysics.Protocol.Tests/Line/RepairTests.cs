@@ -43,7 +43,7 @@ public sealed class RepairTests
         Assert.Equal(LineRole.Follower, replica.Line.RoleKind);
         replica.Hear(new TransferNow(replica.From(2, 6), new ReplicaId(1), At(5, 1)));
         Assert.Equal(LineRole.Follower, replica.Line.RoleKind);
-        replica.Step(new ReadRequested(replica.Now, ReadLevel.Follower, [new(1, 1)]));
+        replica.Step(new ReadRequested(replica.Now, LineReadLevel.Follower, [new(1, 1)]));
         Assert.Equal(Refusal.Unavailable, replica.Single<RefuseRequests>().Refusal);
     }
 

@@ -51,7 +51,7 @@ public sealed class TransferTests
 
         leader.Write("x");
         Assert.Equal(Refusal.NotLeader, leader.Single<RefuseRequests>().Refusal);
-        leader.Step(new ReadRequested(leader.Now, ReadLevel.Lease, [new(1, 1)]));
+        leader.Step(new ReadRequested(leader.Now, LineReadLevel.Lease, [new(1, 1)]));
         Assert.Empty(leader.Effects.OfType<RefuseRequests>());
         Assert.Equal(new LogIndex(2), leader.Line.Boundaries.Appended);
     }

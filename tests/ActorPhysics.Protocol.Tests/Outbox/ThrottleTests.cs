@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 

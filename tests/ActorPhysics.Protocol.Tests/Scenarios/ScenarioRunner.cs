@@ -193,7 +193,7 @@ internal sealed class ScenarioRunner(Action<string>? trace = null)
                 return true;
             case "read":
                 int reader = Replica(words).Number;
-                ReadLevel level = Enum.Parse<ReadLevel>(words.Next("level"), ignoreCase: true);
+                LineReadLevel level = Enum.Parse<LineReadLevel>(words.Next("level"), ignoreCase: true);
                 words.Expect("as");
                 Cluster.Read(reader, level, words.Next("name"));
                 return true;

@@ -174,10 +174,10 @@ internal sealed class StressRun
                 Cluster.Write(id, name.PadRight(1 + _random.Below(120), '.'));
                 break;
             case < 9:
-                Cluster.Read(id, _random.Pick([ReadLevel.Strong, ReadLevel.Lease, ReadLevel.Follower]), name);
+                Cluster.Read(id, _random.Pick([LineReadLevel.Strong, LineReadLevel.Lease, LineReadLevel.Follower]), name);
                 break;
             default:
-                Cluster.Read(_random.Pick([.. Cluster.Up]).Number, ReadLevel.Strong, name);
+                Cluster.Read(_random.Pick([.. Cluster.Up]).Number, LineReadLevel.Strong, name);
                 break;
         }
     }

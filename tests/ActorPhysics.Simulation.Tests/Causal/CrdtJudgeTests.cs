@@ -1,5 +1,6 @@
 using System.Text;
-using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Causal.Values;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Protocol.Crdts;
 
 namespace ActorPhysics.Simulation.Tests.Crdts;

@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Crdts;
+using ActorPhysics.Core.Escrow;
 using ActorPhysics.Protocol.Crdts;
-using ActorPhysics.Protocol.Escrow;
 using ActorPhysics.Simulation.Randomness;
 using static ActorPhysics.Protocol.Crdts.CrdtUpdate;
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Testing;
 

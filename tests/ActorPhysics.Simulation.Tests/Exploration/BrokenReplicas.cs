@@ -32,7 +32,7 @@ internal sealed class FilteredReplica(LineReplica line, Func<LineEffect, IEnumer
 
     public ISteppedReplica Fork() => new FilteredReplica(line.Fork(), filter);
 
-    public void DigestTo(StateDigest digest) => line.DigestTo(digest);
+    public void DigestTo(FingerprintBuilder digest) => line.DigestTo(digest);
 }
 
 /// <summary>The shipped stepper, with a word in its fingerprint that says nothing: states are met, kept and compared in another order.</summary>
@@ -50,7 +50,7 @@ internal sealed class SaltedReplica(LineReplica line, ulong salt) : ISteppedRepl
 
     public ISteppedReplica Fork() => new SaltedReplica(line.Fork(), salt);
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(salt);
         line.DigestTo(digest);
@@ -103,7 +103,7 @@ internal sealed class CountingReplica : ISteppedReplica
 
     public ISteppedReplica Fork() => new CountingReplica(_line.Fork(), new SortedDictionary<ReplicaId, LogIndex>(_matched)) { _epoch = _epoch, _claimed = _claimed };
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         _line.DigestTo(digest);
         digest.Add(_claimed);
@@ -145,7 +145,7 @@ internal sealed class WitnessedReplica(LineReplica line, ulong memory, Witnessed
 
     public ISteppedReplica Fork() => new WitnessedReplica(line.Fork(), _memory, see);
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         line.DigestTo(digest);
         digest.Add(_memory);

@@ -29,7 +29,8 @@ public sealed class LevelRunTests
         Assert.Equal(results[0].TraceHash, Run(1).TraceHash);
         Assert.Superset(
             new HashSet<ConsistencyLevel> { ConsistencyLevel.Causal, ConsistencyLevel.BoundedStaleness, ConsistencyLevel.QuorumRead, ConsistencyLevel.WeakWrite },
-            results.SelectMany(result => result.History.Operations).Where(operation => operation.Outcome == OperationOutcome.Ok).Select(operation => operation.Level).ToHashSet());
+            results.SelectMany(result => result.History.Operations).Where(operation =>
+                operation.Outcome == RecordedOutcome.Ok).Select(operation => operation.Level).ToHashSet());
 
         SimulationResult Run(ulong seed) => inSpaces && SpaceSwarm.Draw(seed) is var space
             ? SpaceRun.Execute(space with { World = Swarm.WithLevels(space.World) }).Outcome

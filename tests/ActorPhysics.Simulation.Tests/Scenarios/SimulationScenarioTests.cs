@@ -77,7 +77,7 @@ public sealed class SimulationScenarioTests
             """);
 
         SimulationPlan plan = scenario.Plan;
-        Assert.Equal(new GroupShape(5, QuorumShape.Flexible), plan.Group);
+        Assert.Equal(new GroupShape(5, PlannedQuorums.Flexible), plan.Group);
         Assert.Equal(TimeSpan.FromSeconds(1.2), plan.Options.ElectionTimeoutMaximum);
         Assert.Equal((25_000, true, TimeSpan.FromMicroseconds(250)), (plan.Network.DropsPerMillion, plan.Network.Reorders, plan.Network.Latency));
         Assert.Equal(new ClockPlan(TimeSpan.FromSeconds(12), -120, TimeSpan.FromSeconds(-3)), plan.Clocks[2]);

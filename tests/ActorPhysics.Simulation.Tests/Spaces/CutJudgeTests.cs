@@ -19,7 +19,7 @@ public sealed class CutJudgeTests
     [
         Write("k0", "old", 10, 20), Write("k0", "a", 30, 40), Write("k0", "b", 110, 120), Write("k0", "late", 210, 220),
         Write("k1", "c", 130, 140), Write("k1", null, 150, 160),
-        Write("k2", "doubtful", 50, 60, OperationOutcome.Unknown), Write("k2", "refused", 70, 80, OperationOutcome.Fail),
+        Write("k2", "doubtful", 50, 60, RecordedOutcome.Unknown), Write("k2", "refused", 70, 80, RecordedOutcome.Fail),
     ];
 
     [Theory]
@@ -34,18 +34,18 @@ public sealed class CutJudgeTests
     public void Values_are_those_of_one_instant_during_the_backup(string restored, string? fault) => Expect(fault, JudgeOf(restored).Judge(Writes, [], []));
 
     [Theory]
-    [InlineData("k1-list=,1 list-a=,2", OperationOutcome.Ok, 50, null)]
-    [InlineData("", OperationOutcome.Ok, 150, null)]
-    [InlineData("", OperationOutcome.Unknown, 50, null)]
-    [InlineData("k1-list=,1 list-a=,2", OperationOutcome.Fail, 150, null)]
-    [InlineData("k2-account=5 account-a=-5", OperationOutcome.Fail, 50, null)]
-    [InlineData("", OperationOutcome.Ok, 50, "is missing")]
-    [InlineData("k1-list=,1 list-a=,2", OperationOutcome.Ok, 250, "is present")]
-    [InlineData("k1-list=,1 list-a=,2", OperationOutcome.Fail, 50, "is present")]
-    [InlineData("k1-list=,1", OperationOutcome.Unknown, 150, "in 1 of its 2 lists")]
-    [InlineData("k1-list=,1,1 list-a=,2", OperationOutcome.Ok, 50, "which nobody wrote")]
-    [InlineData("k2-account=5", OperationOutcome.Fail, 50, "the accounts hold 5")]
-    public void A_transaction_is_there_wholly_or_not_at_all(string restored, OperationOutcome outcome, long begun, string? fault)
+    [InlineData("k1-list=,1 list-a=,2", RecordedOutcome.Ok, 50, null)]
+    [InlineData("", RecordedOutcome.Ok, 150, null)]
+    [InlineData("", RecordedOutcome.Unknown, 50, null)]
+    [InlineData("k1-list=,1 list-a=,2", RecordedOutcome.Fail, 150, null)]
+    [InlineData("k2-account=5 account-a=-5", RecordedOutcome.Fail, 50, null)]
+    [InlineData("", RecordedOutcome.Ok, 50, "is missing")]
+    [InlineData("k1-list=,1 list-a=,2", RecordedOutcome.Ok, 250, "is present")]
+    [InlineData("k1-list=,1 list-a=,2", RecordedOutcome.Fail, 50, "is present")]
+    [InlineData("k1-list=,1", RecordedOutcome.Unknown, 150, "in 1 of its 2 lists")]
+    [InlineData("k1-list=,1,1 list-a=,2", RecordedOutcome.Ok, 50, "which nobody wrote")]
+    [InlineData("k2-account=5", RecordedOutcome.Fail, 50, "the accounts hold 5")]
+    public void A_transaction_is_there_wholly_or_not_at_all(string restored, RecordedOutcome outcome, long begun, string? fault)
     {
         var transaction = new TransactionRecord(0, new WorldTime(begun)) { Outcome = outcome, Ended = new WorldTime(begun + 10) };
         transaction.Reads.AddRange([("k1-list", ""), ("list-a", "")]);
@@ -83,7 +83,7 @@ public sealed class CutJudgeTests
         new(0, "s", Epoch: null, sequences, Tag: null) { Began = new WorldTime(began), AcknowledgedAt = new WorldTime(began + 10) };
 
     /// <param name="value">Null for a delete.</param>
-    private static OperationRecord Write(string key, string? value, long invoked, long completed, OperationOutcome outcome = OperationOutcome.Ok)
+    private static OperationRecord Write(string key, string? value, long invoked, long completed, RecordedOutcome outcome = RecordedOutcome.Ok)
     {
         var result = new ArrayBufferWriter<byte>();
         KvResults.Write(result, value is null ? KvOutcome.Deleted : KvOutcome.Stored, default);

@@ -3,7 +3,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
@@ -48,7 +48,7 @@ public sealed class LargeShardTests
     {
         private const int Members = StepBudget.MaxOperations + 500;
 
-        public override StateMachineRegistry Machines { get; } = StateMachineRegistry.WithBuiltIns().AddEntity<Member>(Member.Name);
+        public override StateMachineRegistry Machines { get; } = StateMachineRegistry.WithBuiltIns().AddEntity<MemberEntity>(MemberEntity.Name);
 
         public override IServiceProvider? Services => null;
 
@@ -68,10 +68,10 @@ public sealed class LargeShardTests
                 await Task.WhenAll(numbers.Select(number => EnrolAsync(client, $"m{number}", number))).ConfigureAwait(false);
             }
 
-            await client.Get<Member>("watched").AskAsync(new Enrol(2, "unique")).ConfigureAwait(false);
+            await client.Get<MemberEntity>("watched").AskAsync(new Enrol(2, "unique")).ConfigureAwait(false);
             Assert.Equal("unique", (await states.WatchAsync("watched", first.Token).FirstAsync().ConfigureAwait(false)).State!.Email);
             Assert.Equal(100, (await states.ListAsync().ConfigureAwait(false)).Items.Count);
-            await client.Get<Member>("m1").AskAsync(new Forget()).ConfigureAwait(false);
+            await client.Get<MemberEntity>("m1").AskAsync(new Forget()).ConfigureAwait(false);
 
             var control = new ControlClient(TestAccess.ConnectionOf(client));
             Assert.True((await control.SplitIntoAsync("entities", 2).ConfigureAwait(false)).IsSo);
@@ -82,6 +82,6 @@ public sealed class LargeShardTests
         }
 
         private static Task<string> EnrolAsync(EntityClient client, string id, int number) =>
-            client.Get<Member>(id).AskAsync(new Enrol(number, null));
+            client.Get<MemberEntity>(id).AskAsync(new Enrol(number, null));
     }
 }

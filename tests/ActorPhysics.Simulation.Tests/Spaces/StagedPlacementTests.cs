@@ -1,7 +1,7 @@
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;

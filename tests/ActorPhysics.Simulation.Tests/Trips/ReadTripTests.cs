@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Simulation.Spaces;
 
 namespace ActorPhysics.Simulation.Tests.Trips;

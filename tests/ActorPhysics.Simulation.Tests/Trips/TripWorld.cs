@@ -3,7 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
 using Google.Protobuf;

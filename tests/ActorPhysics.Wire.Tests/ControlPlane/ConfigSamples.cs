@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.Assignments;
+using ActorPhysics.Core.ControlPlane;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;

@@ -2,8 +2,8 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Records;
-using ActorPhysics.Wire.Journal;
 using Google.Protobuf;
 
 namespace ActorPhysics.Wire.Tests.Journal;

@@ -1,12 +1,12 @@
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Frames;
-using ActorPhysics.Wire.Line;
 using Google.Protobuf;
 
 namespace ActorPhysics.Wire.Tests.Line;

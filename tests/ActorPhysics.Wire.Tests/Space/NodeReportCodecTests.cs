@@ -4,10 +4,10 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Placement;
-using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
@@ -24,7 +24,7 @@ public sealed class NodeReportCodecTests
         QuorumSystem.TryCreate(new MajorityRule([new ReplicaId(1)]), CrashRecovery.Instance, out _)!,
         CrashRecovery.Instance);
 
-    private static readonly NodeReport Report = new(
+    private static readonly HostingReport Report = new(
         new NodeId(4),
         "n4",
         "127.0.0.1:7404",
@@ -40,7 +40,7 @@ public sealed class NodeReportCodecTests
                 BacklogSize = new ByteSize(200),
             },
         ],
-        [new HostedReplica(new GroupId(7), new GroupIncarnation(77), new ReplicaId(1))])
+        [new ReplicaOnNode(new GroupId(7), new GroupIncarnation(77), new ReplicaId(1))])
     {
         Unlinked = [new NodeId(2)],
         Sequence = 9,
@@ -54,7 +54,7 @@ public sealed class NodeReportCodecTests
     [Fact]
     public void A_report_comes_back_as_it_was()
     {
-        Assert.True(NodeReportCodec.TryDecode(NodeReportCodec.Encode(Report, knownNodes: 55), out NodeReport? read, out ulong knownNodes));
+        Assert.True(NodeReportCodec.TryDecode(NodeReportCodec.Encode(Report, knownNodes: 55), out HostingReport? read, out ulong knownNodes));
 
         Assert.Equal(55UL, knownNodes);
         Assert.Equal((Report.Node, Report.Name, Report.Address, Report.Zone, Report.Weight, Report.IsWhole), (read.Node, read.Name, read.Address, read.Zone, read.Weight, read.IsWhole));

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Transactions;
 using Google.Protobuf;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Tests.Transport;
-using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;

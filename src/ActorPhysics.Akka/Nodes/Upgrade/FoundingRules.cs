@@ -1,14 +1,17 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Replicas.Ports;
 using Akka.Actor;
 
-namespace ActorPhysics.Akka.Nodes;
+namespace ActorPhysics.Akka.Nodes.Upgrade;
 
 /// <summary>
 /// Finds out whether a group has the quorum rule and failure model of its settings. Release 0.2.0 and earlier ignored them, and such a group keeps its

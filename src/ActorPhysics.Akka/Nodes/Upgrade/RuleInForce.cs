@@ -1,4 +1,4 @@
-namespace ActorPhysics.Akka.Nodes;
+namespace ActorPhysics.Akka.Nodes.Upgrade;
 
 /// <summary>What a node tells others about the quorum rule and failure model that a configured group was founded with. The numbers travel.</summary>
 internal enum RuleInForce

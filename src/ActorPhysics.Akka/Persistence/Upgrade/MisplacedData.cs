@@ -2,7 +2,7 @@ using ActorPhysics.Akka.Configuration;
 using Akka.Configuration;
 using Akka.Event;
 
-namespace ActorPhysics.Akka.Persistence;
+namespace ActorPhysics.Akka.Persistence.Upgrade;
 
 /// <summary>
 /// Release 0.1.0 took its databases from the configuration that the setup had when <c>WithActorPhysics</c> was called, by default actorphysics.db in the current

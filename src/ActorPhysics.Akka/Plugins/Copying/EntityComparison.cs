@@ -24,15 +24,15 @@ internal sealed class EntityComparison(PluginAccess source, PluginAccess target,
     }
 
     // Akka.Persistence.Sql stores no adapter manifest, and replays the serializer's in its place.
-    private static string AdapterManifestOf(StoredEvent stored) => stored.Manifest == stored.Payload.Manifest ? "" : stored.Manifest;
+    private static string AdapterManifestOf(CopiedEvent stored) => stored.Manifest == stored.Payload.Manifest ? "" : stored.Manifest;
 
     private async Task<long> HighestAsync(PluginAccess side) => (await side.ReadAsync(id, 1, long.MaxValue, max: 1, cancellation).ConfigureAwait(false)).Highest;
 
-    private async IAsyncEnumerable<StoredEvent> EventsAsync(PluginAccess side, long highest)
+    private async IAsyncEnumerable<CopiedEvent> EventsAsync(PluginAccess side, long highest)
     {
-        await foreach (List<StoredEvent> page in side.PagesAsync(id, 1, highest, cancellation).ConfigureAwait(false))
+        await foreach (List<CopiedEvent> page in side.PagesAsync(id, 1, highest, cancellation).ConfigureAwait(false))
         {
-            foreach (StoredEvent each in page)
+            foreach (CopiedEvent each in page)
             {
                 yield return each;
             }
@@ -57,7 +57,7 @@ internal sealed class EntityComparison(PluginAccess source, PluginAccess target,
         }
     }
 
-    private string? DifferenceOf(StoredEvent original, StoredEvent copy) => DifferenceOf(original.Payload, copy.Payload)
+    private string? DifferenceOf(CopiedEvent original, CopiedEvent copy) => DifferenceOf(original.Payload, copy.Payload)
         ?? (!original.Tags.ToHashSet(StringComparer.Ordinal).SetEquals(copy.Tags) ? "has other tags in the target"
             : !IgnoresManifests && AdapterManifestOf(original) != AdapterManifestOf(copy)
                 ? $"has lost its event adapter's manifest in the target; if no adapter reads it, set {nameof(PersistenceCopy.IgnoreManifests)}"

@@ -104,7 +104,7 @@ internal sealed class PluginAccess
         {
             long highest = (await ReplayAsync(id, from: 1, to: 0, max: 0, cancellation).ConfigureAwait(false)).Highest;
             to = Math.Min(to, highest);
-            List<StoredEvent> rows = from > to ? [] : await Task.Run(() => _sqlEvents.Read(id, from, to, max), cancellation).ConfigureAwait(false);
+            List<CopiedEvent> rows = from > to ? [] : await Task.Run(() => _sqlEvents.Read(id, from, to, max), cancellation).ConfigureAwait(false);
 
             // That events are deleted is believed only of the plugin itself.
             return new EventPage(rows.Count > 0 || from > to ? rows : (await ReplayAsync(id, from, to, max, cancellation).ConfigureAwait(false)).Events, highest);
@@ -112,14 +112,15 @@ internal sealed class PluginAccess
 
         return await ReplayAsync(id, from, to, max, cancellation).ConfigureAwait(false);
 
-        static StoredEvent Parse(StreamEvent stored)
+        static CopiedEvent Parse(StreamEvent stored)
         {
             JournalEvent message = PayloadCodec.Parse(stored);
-            return new StoredEvent(stored.Sequence, message.Payload, stored.Tags, message.AdapterManifest, message.TimestampTicks, message.Writer);
+            return new CopiedEvent(stored.Sequence, message.Payload, stored.Tags, message.AdapterManifest, message.TimestampTicks, message.Writer);
         }
     }
 
-    public async IAsyncEnumerable<List<StoredEvent>> PagesAsync(string id, long from, long to, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<List<CopiedEvent>> PagesAsync(
+        string id, long from, long to, [EnumeratorCancellation] CancellationToken cancellation)
     {
         while (from <= to && await ReadAsync(id, from, to, PageEvents, cancellation).ConfigureAwait(false) is { Events: [.., var last] events })
         {
@@ -129,11 +130,11 @@ internal sealed class PluginAccess
     }
 
     /// <summary>Writes the events atomically, so that a rejection leaves no hole for the next run to skip.</summary>
-    public Task WriteAsync(string id, List<StoredEvent> events, CancellationToken cancellation)
+    public Task WriteAsync(string id, List<CopiedEvent> events, CancellationToken cancellation)
     {
         return _sqlEvents?.WriteAsync(id, events, cancellation) ?? WriteAsync(events.ConvertAll(ToPersistent), cancellation);
 
-        IPersistentRepresentation ToPersistent(StoredEvent each) => new Persistent(
+        IPersistentRepresentation ToPersistent(CopiedEvent each) => new Persistent(
             new Tagged(_ourEvents is null ? _codec.ObjectFor(each.Payload, _journalClass, $"event {each.SequenceNr}") : each.Payload, each.Tags),
             each.SequenceNr, id, each.Manifest, isDeleted: false, ActorRefs.NoSender, each.Writer, each.Timestamp);
     }
@@ -179,12 +180,13 @@ internal sealed class PluginAccess
             ? new EventPage([.. events.Zip(envelopes, Join)], highest)
             : throw new InvalidDataException($"{_plugins.Journal} and {_plugins.ReadJournal} disagree about the events from {from} on");
 
-        StoredEvent Join(IPersistentRepresentation replayed, EventEnvelope envelope)
+        CopiedEvent Join(IPersistentRepresentation replayed, EventEnvelope envelope)
         {
             var tagged = replayed.Payload as Tagged?;
             IEnumerable<string> tags = tagged?.Tags.AsEnumerable() ?? envelope.Tags;
             SerializedObject payload = _codec.StoredFormOf(tagged?.Payload ?? replayed.Payload, _journalClass, $"event {replayed.SequenceNr}");
-            return new StoredEvent(replayed.SequenceNr, payload, [.. tags], replayed.Manifest ?? "", replayed.Timestamp > 0 ? replayed.Timestamp : envelope.Timestamp, replayed.WriterGuid ?? "");
+            return new CopiedEvent(replayed.SequenceNr, payload, [.. tags], replayed.Manifest ?? "",
+                replayed.Timestamp > 0 ? replayed.Timestamp : envelope.Timestamp, replayed.WriterGuid ?? "");
         }
     }
 

@@ -41,14 +41,14 @@ internal sealed class SqlJournalTables
         return _settings.DaoConfig.SqlCommonCompatibilityMode ? [.. ids, .. connection.GetTable<JournalMetaData>().Select(row => row.PersistenceId).Distinct()] : ids;
     }
 
-    public List<StoredEvent> Read(string id, long from, long to, int max)
+    public List<CopiedEvent> Read(string id, long from, long to, int max)
     {
         using AkkaDataConnection connection = _connections.GetConnection();
         List<JournalRow> rows = [.. RowsThrough(to).Where(row => !row.Deleted).OrderBy(row => row.SequenceNumber).Take(max)];
         ILookup<long, string>? tags = !HasTagTable || rows.Count == 0 ? null : RowsThrough(rows[^1].SequenceNumber)
             .Join(connection.GetTable<JournalTagRow>(), row => row.Ordering, tag => tag.OrderingId, (row, tag) => new { row.SequenceNumber, tag.TagValue })
             .ToLookup(each => each.SequenceNumber, each => each.TagValue);
-        return rows.ConvertAll(row => new StoredEvent(
+        return rows.ConvertAll(row => new CopiedEvent(
             row.SequenceNumber,
             SqlRules.PayloadOf(_system, row.Identifier, row.Manifest, row.Message, _settings.DefaultSerializer),
             tags?.Contains(row.SequenceNumber) == true ? [.. tags[row.SequenceNumber]] : (row.Tags ?? "").Split(Separator, StringSplitOptions.RemoveEmptyEntries),
@@ -61,14 +61,14 @@ internal sealed class SqlJournalTables
     }
 
     /// <summary>Writes all of the events or none.</summary>
-    public async Task WriteAsync(string id, List<StoredEvent> events, CancellationToken cancellation)
+    public async Task WriteAsync(string id, List<CopiedEvent> events, CancellationToken cancellation)
     {
         AkkaDataConnection connection = _connections.GetConnection();
         await using ConfiguredAsyncDisposable closing = connection.ConfigureAwait(false);
         DataConnectionTransaction transaction = await connection.BeginTransactionAsync(_settings.WriteIsolationLevel, cancellation).ConfigureAwait(false);
         await using ConfiguredAsyncDisposable rollback = transaction.ConfigureAwait(false);
         List<JournalTagRow> tags = [];
-        foreach (StoredEvent each in events)
+        foreach (CopiedEvent each in events)
         {
             long ordering = await connection.InsertWithInt64IdentityAsync(RowOf(id, each), cancellation).ConfigureAwait(false);
             tags.AddRange(each.Tags.Distinct(StringComparer.Ordinal)
@@ -84,7 +84,7 @@ internal sealed class SqlJournalTables
         await transaction.CommitAsync(cancellation).ConfigureAwait(false);
     }
 
-    private JournalRow RowOf(string id, StoredEvent stored) => new()
+    private JournalRow RowOf(string id, CopiedEvent stored) => new()
     {
         PersistenceId = id,
         SequenceNumber = stored.SequenceNr,

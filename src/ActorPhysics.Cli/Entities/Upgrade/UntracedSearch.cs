@@ -1,7 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Protos.Entities;
 
-namespace ActorPhysics.Cli.Entities;
+namespace ActorPhysics.Cli.Entities.Upgrade;
 
 /// <summary>Asks the nodes for the data that erasures without tombstones may have left in the shards. See docs/design/erasure.md.</summary>
 internal static class UntracedSearch

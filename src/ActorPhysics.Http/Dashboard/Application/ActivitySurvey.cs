@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Events;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -32,12 +32,12 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
         return (SummaryOf(steps), [.. steps.Select(FiguresOf)]);
     }
 
-    public RequestRow[] ListRequests() =>
+    public RequestPanelRow[] ListRequests() =>
     [
         .. from each in Requests.OrderBy(each => each.Type, StringComparer.Ordinal).ThenBy(each => each.Request, StringComparer.Ordinal)
            group each by (each.Type, each.Request) into same
            let steps = StepsOf(same)
-           select new RequestRow(same.Key.Type, same.Key.Request, SummaryOf(steps), [.. steps.Select(CallTallies.CountCalls)]),
+           select new RequestPanelRow(same.Key.Type, same.Key.Request, SummaryOf(steps), [.. steps.Select(CallTallies.CountCalls)]),
     ];
 
     public BusyRow[] ListBusiest() =>
@@ -73,7 +73,7 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
             showsTrouble && report.Event is { } open ? new StuckEvent(new EntityName(report.Type, open.Id), open.Number) : null);
     }
 
-    private static async Task<(NodeActivity? Report, string? Gap)> AskAsync(ClusterSource source, NodeAnswer node)
+    private static async Task<(NodeActivity? Report, string? Gap)> AskAsync(ClusterSource source, PolledNode node)
     {
         string name = node.Node.Name;
         if (node.Status is null)

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;

@@ -21,7 +21,7 @@ internal sealed record ApplicationView(
     int StepSeconds,
     CallSummary Total,
     CallFigures[] Steps,
-    RequestRow[] Requests,
+    RequestPanelRow[] Requests,
     Listing<BusyRow> Busiest,
     Listing<QueueRow> Destinations,
     Listing<RunningRow> Running,
@@ -38,7 +38,7 @@ internal sealed record CallFigures(long Done, long Refused, long Failed, long Co
 internal sealed record CallSummary(double Rate, CallFigures Figures);
 
 /// <param name="Calls">In each step, oldest first.</param>
-internal sealed record RequestRow(string Type, string Request, CallSummary Summary, long[] Calls);
+internal sealed record RequestPanelRow(string Type, string Request, CallSummary Summary, long[] Calls);
 
 internal sealed record EntityName(string Type, string Id);
 
@@ -82,7 +82,7 @@ internal sealed record EntityView(
     Listing<PendingRow> Pending,
     Listing<RunningRow> Running,
     Listing<DeadLetterRow> DeadLetters,
-    EventView[] Events,
+    EventPanel[] Events,
     bool HasOlderEvents);
 
 /// <param name="Json">Indented. It is text, because JavaScript would round large numbers.</param>
@@ -99,4 +99,4 @@ internal sealed record PendingRow(
     string Queue, EntityName? Receiver, string Request, ulong SinceMs, uint Attempts, string? LastFailure, bool WaitsForLimit);
 
 /// <param name="Name">Empty for the mark of an erasure.</param>
-internal sealed record EventView(long Number, string Name, ulong AtMs, string Json);
+internal sealed record EventPanel(long Number, string Name, ulong AtMs, string Json);

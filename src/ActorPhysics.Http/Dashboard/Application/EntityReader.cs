@@ -1,8 +1,9 @@
 using System.Globalization;
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -101,5 +102,5 @@ internal sealed class EntityReader(EntityShards shards)
         return new TimerView(timer.Name, timer.Message.Name, timer.Due, timer.PeriodMs, cron, timer.IsFired, timer.IsDead);
     }
 
-    private static EventView ViewOf(EventRow row) => new(row.Number, row.Event.Name, row.Time, StoredText.Format(row.Event.Json, isIndented: false));
+    private static EventPanel ViewOf(EventRow row) => new(row.Number, row.Event.Name, row.Time, StoredText.Format(row.Event.Json, isIndented: false));
 }

@@ -1,7 +1,7 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Machines;

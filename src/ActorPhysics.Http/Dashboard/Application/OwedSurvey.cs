@@ -1,6 +1,7 @@
 using System.Text;
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;

@@ -1,5 +1,5 @@
-using ActorPhysics.Actors.Ports;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Http.Dashboard.Application;

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -11,15 +11,14 @@ using ActorPhysics.Protocol.Reads;
 namespace ActorPhysics.Protocol.Line.Effects;
 
 /// <summary>What a step asks of the world. The set of subtypes is closed, and effects hold data only, no functions.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public abstract class LineEffect;
 
 /// <summary>
 /// Append the records to the journal; when they and all earlier ones are durable, send the messages and step <see cref="RecordsDurable"/>.
 /// The messages travel inside so that no interpreter can send them early. No records: the messages wait for the earlier ones.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Persist(RecordNumber first, IReadOnlyList<HistoryEvent> records, IReadOnlyList<LineMessage> thenSend) : LineEffect
+internal sealed class Persist(RecordNumber first, IReadOnlyList<HistoryEvent> records, IReadOnlyList<LineMessage> thenSend) : LineEffect
 {
     public RecordNumber First { get; } = first;
     public IReadOnlyList<HistoryEvent> Records { get; } = records;
@@ -30,15 +29,13 @@ public sealed class Persist(RecordNumber first, IReadOnlyList<HistoryEvent> reco
 }
 
 /// <summary>Send now; nothing durable stands behind this message.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Send(LineMessage message) : LineEffect
+internal sealed class Send(LineMessage message) : LineEffect
 {
     public LineMessage Message { get; } = message;
 }
 
 /// <summary>Apply these trunk entries, contiguous and in order, then step <see cref="EntriesApplied"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ApplyEntries(IReadOnlyList<EntryToApply> entries, CommitCertificate certificate, EpochRuns runs) : LineEffect
+internal sealed class ApplyEntries(IReadOnlyList<EntryToApply> entries, CommitCertificate certificate, EpochRuns runs) : LineEffect
 {
     public IReadOnlyList<EntryToApply> Entries { get; } = entries;
 
@@ -50,14 +47,13 @@ public sealed class ApplyEntries(IReadOnlyList<EntryToApply> entries, CommitCert
 }
 
 /// <summary>An entry on the trunk, its configuration epoch, and the requests that wait for its results by ordinal (empty on followers).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct EntryToApply(LogEntry Entry, ConfigEpoch ConfigEpoch, IReadOnlyList<RequestToken> Waiting);
+internal readonly record struct EntryToApply(LogEntry Entry, ConfigEpoch ConfigEpoch, IReadOnlyList<RequestToken> Waiting);
 
 /// <summary>Answer these reads from the applied state, which includes everything through <paramref name="frontier"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ServeReads(ReadLevel level, IReadOnlyList<RequestToken> requests, LogIndex frontier, ReadCertificate? certificate) : LineEffect
+internal sealed class ServeReads(LineReadLevel level, IReadOnlyList<RequestToken> requests, LogIndex frontier,
+    ReadCertificate? certificate) : LineEffect
 {
-    public ReadLevel Level { get; } = level;
+    public LineReadLevel Level { get; } = level;
     public IReadOnlyList<RequestToken> Requests { get; } = requests;
 
     /// <summary>The frontier consulted: C for certified reads, A for follower reads.</summary>
@@ -72,8 +68,7 @@ public sealed class ServeReads(ReadLevel level, IReadOnlyList<RequestToken> requ
 }
 
 /// <summary>These requests end without a result.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RefuseRequests(IReadOnlyList<RequestToken> requests, Refusal refusal, ReplicaId leaderHint, string? detail = null) : LineEffect
+internal sealed class RefuseRequests(IReadOnlyList<RequestToken> requests, Refusal refusal, ReplicaId leaderHint, string? detail = null) : LineEffect
 {
     public IReadOnlyList<RequestToken> Requests { get; } = requests;
     public Refusal Refusal { get; } = refusal;
@@ -86,7 +81,7 @@ public sealed class RefuseRequests(IReadOnlyList<RequestToken> requests, Refusal
 }
 
 /// <summary>Why a request ends without a result.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public enum Refusal
 {
     /// <summary>Nothing happened: this replica does not lead.</summary>
@@ -115,8 +110,7 @@ public enum Refusal
 }
 
 /// <summary>A requested leadership transfer is done: a later epoch began, whose leader may not be known yet, or the target leads already.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TransferCompleted(RequestToken request, ReplicaId leader) : LineEffect
+internal sealed class TransferCompleted(RequestToken request, ReplicaId leader) : LineEffect
 {
     public RequestToken Request { get; } = request;
     public ReplicaId Leader { get; } = leader;
@@ -126,35 +120,30 @@ public sealed class TransferCompleted(RequestToken request, ReplicaId leader) : 
 /// From now on the replica counts, votes and feeds by this configuration, which may still be wet: a pruned one is followed by its predecessor.
 /// The host learns from it where the members live.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConfigurationChanged(Core.Membership.GroupConfiguration configuration) : LineEffect
+internal sealed class ConfigurationChanged(Core.Membership.GroupConfiguration configuration) : LineEffect
 {
     public Core.Membership.GroupConfiguration Configuration { get; } = configuration;
 }
 
 /// <summary>Step <see cref="TimerFired"/> at <paramref name="due"/>; it replaces the pending timer of the same kind.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SetTimer(LineTimer timer, MonotonicTime due) : LineEffect
+internal sealed class SetTimer(LineTimer timer, MonotonicTime due) : LineEffect
 {
     public LineTimer Timer { get; } = timer;
     public MonotonicTime Due { get; } = due;
 }
 
 /// <summary>Capture the applied state as it is now (A = <paramref name="position"/>), write it aside while the group goes on, then step <see cref="SnapshotCaptured"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CaptureSnapshot(LogPosition position, Core.Membership.GroupConfiguration configuration) : LineEffect
+internal sealed class CaptureSnapshot(LogPosition position, Core.Membership.GroupConfiguration configuration) : LineEffect
 {
     public LogPosition Position { get; } = position;
     public Core.Membership.GroupConfiguration Configuration { get; } = configuration;
 }
 
 /// <summary>The snapshot being written is waited for: it should take no longer than it has to.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HastenCapture : LineEffect;
+internal sealed class HastenCapture : LineEffect;
 
 /// <summary>Read a chunk of a durable snapshot for a peer, then step <see cref="SnapshotChunkRead"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReadSnapshotChunk(ReplicaId peer, SnapshotDescription snapshot, ulong offsetBytes, int maximumBytes) : LineEffect
+internal sealed class ReadSnapshotChunk(ReplicaId peer, SnapshotDescription snapshot, ulong offsetBytes, int maximumBytes) : LineEffect
 {
     public ReplicaId Peer { get; } = peer;
     public SnapshotDescription Snapshot { get; } = snapshot;
@@ -166,8 +155,7 @@ public sealed class ReadSnapshotChunk(ReplicaId peer, SnapshotDescription snapsh
 /// Write a received chunk aside, then step <see cref="SnapshotChunkStored"/>; after the last one verify the whole, make it durable, restore a
 /// state machine from it beside the living one, and step <see cref="SnapshotPrepared"/> instead.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StoreSnapshotChunk(SnapshotDescription snapshot, ulong offsetBytes, ReadOnlyMemory<byte> bytes) : LineEffect
+internal sealed class StoreSnapshotChunk(SnapshotDescription snapshot, ulong offsetBytes, ReadOnlyMemory<byte> bytes) : LineEffect
 {
     public SnapshotDescription Snapshot { get; } = snapshot;
     public ulong OffsetBytes { get; } = offsetBytes;
@@ -175,28 +163,25 @@ public sealed class StoreSnapshotChunk(SnapshotDescription snapshot, ulong offse
 }
 
 /// <summary>Put the prepared state machine in the living one's place: the replica's applied state is now the snapshot.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AdoptSnapshot(SnapshotDescription snapshot) : LineEffect
+internal sealed class AdoptSnapshot(SnapshotDescription snapshot) : LineEffect
 {
     public SnapshotDescription Snapshot { get; } = snapshot;
 }
 
 /// <summary>The journal records through <paramref name="through"/> are no longer needed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DiscardRecords(RecordNumber through) : LineEffect
+internal sealed class DiscardRecords(RecordNumber through) : LineEffect
 {
     public RecordNumber Through { get; } = through;
 }
 
 /// <summary>Snapshots below <paramref name="keep"/> are no longer needed, but the store may keep older ones as a reserve.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DiscardSnapshots(LogPosition keep) : LineEffect
+internal sealed class DiscardSnapshots(LogPosition keep) : LineEffect
 {
     public LogPosition Keep { get; } = keep;
 }
 
 /// <summary>For logs and metrics: the replica's role, epoch or known leader changed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class RoleChanged(LineRole role, LeaderEpoch epoch, ReplicaId leader, string reason) : LineEffect
 {
     public LineRole Role { get; } = role;

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -10,8 +10,7 @@ using ActorPhysics.Protocol.Reads;
 namespace ActorPhysics.Protocol.Line.Inputs;
 
 /// <summary>Everything that can happen to a replica. The stepper reads no clock: each input brings the host's monotonic time.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class LineInput(MonotonicTime now)
+internal abstract class LineInput(MonotonicTime now)
 {
     public MonotonicTime Now { get; } = now;
 }
@@ -19,22 +18,19 @@ public abstract class LineInput(MonotonicTime now)
 /// <summary>The first input of a run, once.</summary>
 /// <param name="now">The host's time.</param>
 /// <param name="since">When no former process of the replica ran any more, by the same clock: what it promised a leader it promised before.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Started(MonotonicTime now, MonotonicTime since) : LineInput(now)
+internal sealed class Started(MonotonicTime now, MonotonicTime since) : LineInput(now)
 {
     public MonotonicTime Since { get; } = since;
 }
 
 /// <summary>A message of a peer, decoded; what it claims is checked by the stepper.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MessageArrived(MonotonicTime now, LineMessage message) : LineInput(now)
+internal sealed class MessageArrived(MonotonicTime now, LineMessage message) : LineInput(now)
 {
     public LineMessage Message { get; } = message;
 }
 
 /// <summary>A timer reached the time of its latest <c>SetTimer</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TimerFired(MonotonicTime now, LineTimer timer) : LineInput(now)
+internal sealed class TimerFired(MonotonicTime now, LineTimer timer) : LineInput(now)
 {
     public LineTimer Timer { get; } = timer;
 }
@@ -55,8 +51,7 @@ internal sealed class CandidacyChanged(MonotonicTime now, bool standsLast) : Lin
 internal sealed class StepDownRequested(MonotonicTime now) : LineInput(now);
 
 /// <summary>A replica has at most one timer of each kind.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LineTimer
+internal enum LineTimer
 {
     /// <summary>Follower and candidate: the leader is silent, or the election brought nobody.</summary>
     Election,
@@ -66,15 +61,13 @@ public enum LineTimer
 }
 
 /// <summary>All journal records through <paramref name="through"/> are durable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RecordsDurable(MonotonicTime now, RecordNumber through) : LineInput(now)
+internal sealed class RecordsDurable(MonotonicTime now, RecordNumber through) : LineInput(now)
 {
     public RecordNumber Through { get; } = through;
 }
 
 /// <summary>The state machine has applied the trunk through <paramref name="through"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EntriesApplied(MonotonicTime now, LogIndex through) : LineInput(now)
+internal sealed class EntriesApplied(MonotonicTime now, LogIndex through) : LineInput(now)
 {
     public LogIndex Through { get; } = through;
 }
@@ -110,8 +103,8 @@ internal sealed class SnapshotRequested(MonotonicTime now, bool isUrgent) : Line
 }
 
 /// <summary>A batch of client commands, encoded; its requests are answered when the entry is applied, or refused.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteRequested(MonotonicTime now, LogTime time, ReadOnlyMemory<byte> commands, IReadOnlyList<RequestToken> requests) : LineInput(now)
+internal sealed class WriteRequested(MonotonicTime now, LogTime time, ReadOnlyMemory<byte> commands,
+    IReadOnlyList<RequestToken> requests) : LineInput(now)
 {
     public LogTime Time { get; } = time;
     public ReadOnlyMemory<byte> Commands { get; } = commands;
@@ -124,20 +117,18 @@ public sealed class WriteRequested(MonotonicTime now, LogTime time, ReadOnlyMemo
 }
 
 /// <summary>Reads of one level that arrived together; they share one certificate.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReadRequested(MonotonicTime now, ReadLevel level, IReadOnlyList<RequestToken> requests) : LineInput(now)
+internal sealed class ReadRequested(MonotonicTime now, LineReadLevel level, IReadOnlyList<RequestToken> requests) : LineInput(now)
 {
-    public ReadLevel Level { get; } = level;
+    public LineReadLevel Level { get; } = level;
     public IReadOnlyList<RequestToken> Requests { get; } = requests;
 }
 
 /// <summary>Names a request to the host that brought it. Opaque to the stepper.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct RequestToken(ulong Source, ulong Request);
 
 /// <summary>Hand leadership to <paramref name="target"/>, or to the most advanced connected voter when it is <see cref="ReplicaId.None"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TransferRequested(MonotonicTime now, RequestToken request, ReplicaId target) : LineInput(now)
+internal sealed class TransferRequested(MonotonicTime now, RequestToken request, ReplicaId target) : LineInput(now)
 {
     public RequestToken Request { get; } = request;
     public ReplicaId Target { get; } = target;
@@ -147,8 +138,7 @@ public sealed class TransferRequested(MonotonicTime now, RequestToken request, R
 /// Change the group's members, if its ConfigEpoch is still <paramref name="expected"/>. The request is answered when the first step of the change
 /// is committed; whoever leads then takes the further ones.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MembershipRequested(MonotonicTime now, RequestToken request, ConfigEpoch expected, MembershipTarget target) : LineInput(now)
+internal sealed class MembershipRequested(MonotonicTime now, RequestToken request, ConfigEpoch expected, MembershipTarget target) : LineInput(now)
 {
     public RequestToken Request { get; } = request;
     public ConfigEpoch Expected { get; } = expected;
@@ -166,22 +156,19 @@ internal sealed class ReplacementHosted(MonotonicTime now, ReplicaId lost, Repli
 }
 
 /// <summary>The connection to a peer's node is up: what was in flight before is lost.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerConnected(MonotonicTime now, ReplicaId peer) : LineInput(now)
+internal sealed class PeerConnected(MonotonicTime now, ReplicaId peer) : LineInput(now)
 {
     public ReplicaId Peer { get; } = peer;
 }
 
 /// <summary>The connection to a peer's node broke. It starts a pre-vote at once when the peer led; it shortens no lease promise.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerDisconnected(MonotonicTime now, ReplicaId peer) : LineInput(now)
+internal sealed class PeerDisconnected(MonotonicTime now, ReplicaId peer) : LineInput(now)
 {
     public ReplicaId Peer { get; } = peer;
 }
 
 /// <summary>The snapshot asked for by <c>CaptureSnapshot</c> is durable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotCaptured(MonotonicTime now, VerifiedStateSnapshot proof, SnapshotDescription snapshot) : LineInput(now)
+internal sealed class SnapshotCaptured(MonotonicTime now, VerifiedStateSnapshot proof, SnapshotDescription snapshot) : LineInput(now)
 {
     public VerifiedStateSnapshot Proof { get; } = proof;
     public SnapshotDescription Snapshot { get; } = snapshot;
@@ -191,12 +178,11 @@ public sealed class SnapshotCaptured(MonotonicTime now, VerifiedStateSnapshot pr
 }
 
 /// <summary>The snapshot asked for by <c>CaptureSnapshot</c> could not be written; the next threshold tries again.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotCaptureFailed(MonotonicTime now) : LineInput(now);
+internal sealed class SnapshotCaptureFailed(MonotonicTime now) : LineInput(now);
 
 /// <summary>A chunk asked for by <c>ReadSnapshotChunk</c>. No bytes mean that the snapshot is gone.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotChunkRead(MonotonicTime now, ReplicaId peer, SnapshotDescription snapshot, ulong offsetBytes, ReadOnlyMemory<byte> bytes) : LineInput(now)
+internal sealed class SnapshotChunkRead(MonotonicTime now, ReplicaId peer, SnapshotDescription snapshot,
+    ulong offsetBytes, ReadOnlyMemory<byte> bytes) : LineInput(now)
 {
     public ReplicaId Peer { get; } = peer;
     public SnapshotDescription Snapshot { get; } = snapshot;
@@ -205,16 +191,14 @@ public sealed class SnapshotChunkRead(MonotonicTime now, ReplicaId peer, Snapsho
 }
 
 /// <summary>A received chunk was written aside; the stream goes on at <paramref name="nextOffsetBytes"/> (0: it was damaged, start again).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotChunkStored(MonotonicTime now, SnapshotDescription snapshot, ulong nextOffsetBytes) : LineInput(now)
+internal sealed class SnapshotChunkStored(MonotonicTime now, SnapshotDescription snapshot, ulong nextOffsetBytes) : LineInput(now)
 {
     public SnapshotDescription Snapshot { get; } = snapshot;
     public ulong NextOffsetBytes { get; } = nextOffsetBytes;
 }
 
 /// <summary>A received snapshot is complete, verified, durable, and a state machine restored from it stands ready to be adopted.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotPrepared(MonotonicTime now, VerifiedStateSnapshot proof, SnapshotDescription snapshot) : LineInput(now)
+internal sealed class SnapshotPrepared(MonotonicTime now, VerifiedStateSnapshot proof, SnapshotDescription snapshot) : LineInput(now)
 {
     public VerifiedStateSnapshot Proof { get; } = proof;
     public SnapshotDescription Snapshot { get; } = snapshot;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
@@ -13,8 +12,7 @@ namespace ActorPhysics.Protocol.Line.Log;
 /// Invariant: indices are consecutive, epochs never fall, and the base keeps its epoch, so that the first append after a trim can match.
 /// A host may evict the oldest entries, and load them again between steps. Their positions stay known.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HistoryLog
+internal sealed class HistoryLog
 {
     private const int MaxPrunedStretches = 32;
 
@@ -301,7 +299,7 @@ public sealed class HistoryLog
     }
 
     /// <summary>Takes in the base and every entry.</summary>
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         ArgumentNullException.ThrowIfNull(digest);
         digest.Add(Base);

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -8,7 +8,7 @@ using ActorPhysics.Protocol.Sessions;
 namespace ActorPhysics.Protocol.Line.Log;
 
 /// <summary>One entry of a group's history. Entries are immutable; their identity is <see cref="Position"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public abstract class LogEntry(LogPosition position)
 {
     /// <summary>The epoch of the leader that appended the entry, and its index.</summary>
@@ -25,8 +25,7 @@ public abstract class LogEntry(LogPosition position)
 /// Opens a leader's epoch (Raft §8; seed §4.3): nothing of earlier epochs is committed by counting, only through this entry. It carries
 /// the evidence that elected the leader, so that the history proves its own authority.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BarrierEntry(LogPosition position, AuthorityEvidence authority) : LogEntry(position)
+internal sealed class BarrierEntry(LogPosition position, AuthorityEvidence authority) : LogEntry(position)
 {
     public AuthorityEvidence Authority { get; } = authority;
 
@@ -40,8 +39,7 @@ public sealed class BarrierEntry(LogPosition position, AuthorityEvidence authori
 /// A batch of client commands, in the order in which they apply; a command's place in the batch is its ordinal. The bytes are opaque
 /// to the protocol and are encoded once, by the leader.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandEntry(LogPosition position, ReadOnlyMemory<byte> commands, int commandCount, LogTime time) : LogEntry(position)
+internal sealed class CommandEntry(LogPosition position, ReadOnlyMemory<byte> commands, int commandCount, LogTime time) : LogEntry(position)
 {
     public ReadOnlyMemory<byte> Commands { get; } = commands;
     public int CommandCount { get; } = commandCount;
@@ -56,8 +54,7 @@ public sealed class CommandEntry(LogPosition position, ReadOnlyMemory<byte> comm
 /// A step of a membership change: from this entry on the group is configured so, whether the entry is committed or not (Raft §6). The entry's own
 /// coordinate bears the ConfigEpoch that it replaces.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConfigurationEntry(LogPosition position, GroupConfiguration configuration) : LogEntry(position)
+internal sealed class ConfigurationEntry(LogPosition position, GroupConfiguration configuration) : LogEntry(position)
 {
     private const int MemberBytes = 24;
 

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Identity;
 
@@ -9,7 +9,7 @@ namespace ActorPhysics.Protocol.Line.Messages;
 /// replica apart from its former process, the epoch fences deposed leaders (seed §4.2).
 /// </summary>
 /// <param name="Epoch">The sender's current epoch when it sent; for a pre-vote the sender's current epoch, not the one it would open.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public readonly record struct Envelope(
     GroupId Group,
     GroupIncarnation Incarnation,
@@ -22,7 +22,7 @@ public readonly record struct Envelope(
 }
 
 /// <summary>A message between two replicas of one group. The set of subtypes is closed; each has only the fields valid for it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public abstract class LineMessage(Envelope envelope)
 {
     public Envelope Envelope { get; } = envelope;

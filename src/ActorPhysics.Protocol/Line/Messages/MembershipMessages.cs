@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -10,15 +9,13 @@ namespace ActorPhysics.Protocol.Line.Messages;
 /// A replica that hears no leader and may not stand for election itself asks whether it still belongs to the group. Members that know it as one
 /// of them do not answer: their leader will come to it, and if their group is silent they wake.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MembershipInquiry(Envelope envelope) : LineMessage(envelope);
+internal sealed class MembershipInquiry(Envelope envelope) : LineMessage(envelope);
 
 /// <summary>
 /// Tells a former member that it is none any more, with the proof: the configuration without it and a commit at or above that configuration's
 /// own entry.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MembershipEnded(Envelope envelope, GroupConfiguration configuration, CommitEvidence commit) : LineMessage(envelope)
+internal sealed class MembershipEnded(Envelope envelope, GroupConfiguration configuration, CommitEvidence commit) : LineMessage(envelope)
 {
     public GroupConfiguration Configuration { get; } = configuration;
     public CommitEvidence Commit { get; } = commit;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
@@ -9,20 +8,17 @@ namespace ActorPhysics.Protocol.Line.Messages;
 /// anything. Whoever agrees stops waiting for signs of life.
 /// </summary>
 /// <param name="round">The leader's newest round of heartbeats. A further one takes the offer back.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Quiesce(Envelope envelope, LogPosition end, ReadRound round) : LineMessage(envelope)
+internal sealed class Quiesce(Envelope envelope, LogPosition end, ReadRound round) : LineMessage(envelope)
 {
     public LogPosition End { get; } = end;
     public ReadRound Round { get; } = round;
 }
 
 /// <summary>The sender expects no further signs of life from the leader until something happens.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class QuiesceAccepted(Envelope envelope, ReadRound round) : LineMessage(envelope)
+internal sealed class QuiesceAccepted(Envelope envelope, ReadRound round) : LineMessage(envelope)
 {
     public ReadRound Round { get; } = round;
 }
 
 /// <summary>Something happened to a replica of a silent group, and it waits for a sign of life again: the leader, if it lives, gives one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WakeUp(Envelope envelope) : LineMessage(envelope);
+internal sealed class WakeUp(Envelope envelope) : LineMessage(envelope);

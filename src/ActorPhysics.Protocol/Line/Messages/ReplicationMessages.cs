@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Log;
@@ -6,7 +6,7 @@ using ActorPhysics.Protocol.Line.Log;
 namespace ActorPhysics.Protocol.Line.Messages;
 
 /// <summary>Entries that follow <paramref name="previous"/> in the leader's log (Raft §5.3); none of them make it a probe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class AppendEntries(Envelope envelope, LogPosition previous, IReadOnlyList<LogEntry> entries, CommitEvidence? commit) : LineMessage(envelope)
 {
     public LogPosition Previous { get; } = previous;
@@ -20,15 +20,13 @@ public sealed class AppendEntries(Envelope envelope, LogPosition previous, IRead
 /// The sender holds the leader's log durably through <paramref name="matched"/>: the last entry of the very append that it answers, never
 /// the end of the sender's log, which may be another branch.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AppendAccepted(Envelope envelope, LogIndex matched) : LineMessage(envelope)
+internal sealed class AppendAccepted(Envelope envelope, LogIndex matched) : LineMessage(envelope)
 {
     public LogIndex Matched { get; } = matched;
 }
 
 /// <summary>The sender's log does not hold the append's previous position.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AppendConflict(Envelope envelope, LogPosition refused, LogPosition hint) : LineMessage(envelope)
+internal sealed class AppendConflict(Envelope envelope, LogPosition refused, LogPosition hint) : LineMessage(envelope)
 {
     /// <summary>The previous position that did not match; answers to other probes are stale.</summary>
     public LogPosition Refused { get; } = refused;
@@ -41,8 +39,7 @@ public sealed class AppendConflict(Envelope envelope, LogPosition refused, LogPo
 }
 
 /// <summary>The leader's sign of life. It carries no log position, so that its answer can move no match index.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Heartbeat(Envelope envelope, ReadRound round, CommitEvidence? commit, bool withoutLease = false) : LineMessage(envelope)
+internal sealed class Heartbeat(Envelope envelope, ReadRound round, CommitEvidence? commit, bool withoutLease = false) : LineMessage(envelope)
 {
     public ReadRound Round { get; } = round;
     public CommitEvidence? Commit { get; } = commit;
@@ -55,7 +52,7 @@ public sealed class Heartbeat(Envelope envelope, ReadRound round, CommitEvidence
 }
 
 /// <summary>Confirms that the sender still followed the envelope's epoch when it received round <paramref name="round"/>, and renews its lease promise.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed class HeartbeatAnswer(Envelope envelope, ReadRound round) : LineMessage(envelope)
 {
     public ReadRound Round { get; } = round;

@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
@@ -10,16 +10,14 @@ using ActorPhysics.Protocol.Membership;
 namespace ActorPhysics.Protocol.Line.Records;
 
 /// <summary>A record of a replica's journal. The journal is the history log: the replica is what folding its events gives.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class HistoryEvent
+internal abstract class HistoryEvent
 {
     /// <summary>The journal keeps the newest guarded event twice, so that a damaged log does not make a replica forget its vote.</summary>
     public virtual bool IsGuarded => false;
 }
 
 /// <summary>Counts the events of one replica's journal from 1, without gaps. <c>default</c> precedes the first.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct RecordNumber(ulong Value) : IComparable<RecordNumber>
+internal readonly record struct RecordNumber(ulong Value) : IComparable<RecordNumber>
 {
     public RecordNumber Next => new(Value + 1);
     public int CompareTo(RecordNumber other) => Value.CompareTo(other.Value);
@@ -34,8 +32,7 @@ public readonly record struct RecordNumber(ulong Value) : IComparable<RecordNumb
 /// The replica follows no leader of a lower epoch any more, and votes in this one for nobody but <paramref name="votedFor"/>. Epoch, vote
 /// and run are one record: saved apart, a crash between them forgets a vote.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EpochPromised(LeaderEpoch epoch, ReplicaId votedFor, ReplicaRun run) : HistoryEvent
+internal sealed class EpochPromised(LeaderEpoch epoch, ReplicaId votedFor, ReplicaRun run) : HistoryEvent
 {
     public LeaderEpoch Epoch { get; } = epoch;
 
@@ -53,15 +50,13 @@ public sealed class EpochPromised(LeaderEpoch epoch, ReplicaId votedFor, Replica
 }
 
 /// <summary>Entries were appended directly above the log's end.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EntriesAppended(IReadOnlyList<LogEntry> entries) : HistoryEvent
+internal sealed class EntriesAppended(IReadOnlyList<LogEntry> entries) : HistoryEvent
 {
     public IReadOnlyList<LogEntry> Entries { get; } = entries;
 }
 
 /// <summary>The entries above <paramref name="newEnd"/> lost to the branch of <paramref name="winner"/>; they stay readable until trimmed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BranchPruned(LogIndex newEnd, LeaderEpoch winner) : HistoryEvent
+internal sealed class BranchPruned(LogIndex newEnd, LeaderEpoch winner) : HistoryEvent
 {
     public LogIndex NewEnd { get; } = newEnd;
     public LeaderEpoch Winner { get; } = winner;
@@ -71,8 +66,7 @@ public sealed class BranchPruned(LogIndex newEnd, LeaderEpoch winner) : HistoryE
 /// This replica's log is known to be trunk through <paramref name="through"/>, which is below the evidence's frontier when the log had matched
 /// only so far. It rides with the next append and is never awaited.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TrunkExtended(CommitEvidence commit, LogIndex through) : HistoryEvent
+internal sealed class TrunkExtended(CommitEvidence commit, LogIndex through) : HistoryEvent
 {
     public CommitEvidence Commit { get; } = commit;
     public LogIndex Through { get; } = through;
@@ -82,16 +76,14 @@ public sealed class TrunkExtended(CommitEvidence commit, LogIndex through) : His
 /// A state snapshot is durable. When it was installed over the log, this one record also says what became of the log: there is no second
 /// step to crash before.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotSaved(SnapshotDescription snapshot, SnapshotPlacement placement) : HistoryEvent
+internal sealed class SnapshotSaved(SnapshotDescription snapshot, SnapshotPlacement placement) : HistoryEvent
 {
     public SnapshotDescription Snapshot { get; } = snapshot;
     public SnapshotPlacement Placement { get; } = placement;
 }
 
 /// <summary>How a durable snapshot relates to the log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotPlacement
+internal enum SnapshotPlacement
 {
     /// <summary>It was captured from the applied state; the log is untouched.</summary>
     Captured,
@@ -104,8 +96,7 @@ public enum SnapshotPlacement
 }
 
 /// <summary>The log is gone through <see cref="Through"/>. It repeats what older records said and is still needed, so that they may be deleted.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Trimmed(LogPosition through, TrimEvidence evidence, EpochPromised promise, SnapshotDescription snapshot) : HistoryEvent
+internal sealed class Trimmed(LogPosition through, TrimEvidence evidence, EpochPromised promise, SnapshotDescription snapshot) : HistoryEvent
 {
     public LogPosition Through { get; } = through;
     public TrimEvidence Evidence { get; } = evidence;
@@ -114,8 +105,7 @@ public sealed class Trimmed(LogPosition through, TrimEvidence evidence, EpochPro
 }
 
 /// <summary>The replica found its journal damaged and must not vote until it is repaired; the record carries that over further restarts.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RepairBegun(JournalDamage damage, bool logGivenUp) : HistoryEvent
+internal sealed class RepairBegun(JournalDamage damage, bool logGivenUp) : HistoryEvent
 {
     public JournalDamage Damage { get; } = damage;
 
@@ -124,8 +114,7 @@ public sealed class RepairBegun(JournalDamage damage, bool logGivenUp) : History
 }
 
 /// <summary>The replica durably holds the log of the confirmed leader through <paramref name="end"/>; it votes again in epochs above that leader's.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RepairCompleted(LogPosition end, LeaderEpoch confirmedEpoch) : HistoryEvent
+internal sealed class RepairCompleted(LogPosition end, LeaderEpoch confirmedEpoch) : HistoryEvent
 {
     public LogPosition End { get; } = end;
     public LeaderEpoch ConfirmedEpoch { get; } = confirmedEpoch;
@@ -135,15 +124,13 @@ public sealed class RepairCompleted(LogPosition end, LeaderEpoch confirmedEpoch)
 /// The group lost its quorum and began anew with this replica, by an operator's word; the snapshot that follows holds what there was. The first records of
 /// a replica that had none before.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GroupRecovered(GroupRecovery recovery) : HistoryEvent
+internal sealed class GroupRecovered(GroupRecovery recovery) : HistoryEvent
 {
     public GroupRecovery Recovery { get; } = recovery;
 }
 
 /// <summary>What a state snapshot is: its header and the configuration in force at its position.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotDescription(StateSnapshotHeader header, GroupConfiguration configuration)
+internal sealed class SnapshotDescription(StateSnapshotHeader header, GroupConfiguration configuration)
 {
     public StateSnapshotHeader Header { get; } = header;
     public GroupConfiguration Configuration { get; } = configuration;
@@ -157,5 +144,5 @@ public sealed class SnapshotDescription(StateSnapshotHeader header, GroupConfigu
 /// <summary>What a journal lost below its durable frontier.</summary>
 /// <param name="Reason">What recovery found, for people.</param>
 /// <param name="PromiseLost">The guarded copy of the promise is lost too: nobody can tell the replica whom it voted for, so it may take no part any more.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("APINTERNAL")]
 public sealed record JournalDamage(string Reason, bool PromiseLost);

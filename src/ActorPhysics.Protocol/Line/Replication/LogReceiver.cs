@@ -156,7 +156,7 @@ internal sealed class LogReceiver(ReplicaState state, LeaderEpoch epoch)
 
     public LogReceiver Fork(ReplicaState forked) => new(forked, Epoch) { _match = _match, _newest = _newest, _unproven = _unproven };
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(Epoch);
         digest.Add(_match?.LeaderEpoch ?? LeaderEpoch.None);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -9,8 +8,7 @@ using ActorPhysics.Protocol.Line.State;
 namespace ActorPhysics.Protocol.Line.Replication;
 
 /// <summary>How the leader feeds a peer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReplicationMode
+internal enum ReplicationMode
 {
     /// <summary>The peer's log end is unknown: one append at a time, until one matches.</summary>
     Probe,
@@ -243,7 +241,7 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
 
     /// <param name="limit">Longer than that no acknowledgement is waited for.</param>
     /// <param name="snapshotLimit">Nor longer than that for a snapshot.</param>
-    public void DigestTo(StateDigest digest, TimeSpan limit, TimeSpan snapshotLimit)
+    public void DigestTo(FingerprintBuilder digest, TimeSpan limit, TimeSpan snapshotLimit)
     {
         digest.Add(Peer);
         digest.Add((ulong)Mode);

@@ -57,7 +57,7 @@ internal sealed class WetCommands
     }
 
     /// <summary>Without the ages: they matter once more waits than goes together, and no search writes so much.</summary>
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_entries.Count);
         foreach (WetEntry entry in _entries)

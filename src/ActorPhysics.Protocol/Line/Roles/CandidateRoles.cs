@@ -131,7 +131,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
         _hasConsent = _hasConsent,
     };
 
-    public override void DigestTo(StateDigest digest)
+    public override void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_granted, State.Configuration.Quorums);
         digest.Add(_refused, State.Configuration.Quorums);
@@ -254,7 +254,7 @@ internal sealed class CandidateRole(ReplicaState state, IRoleSwitch roles, bool 
     }
 
     /// <summary>The votes are those of the set, and the requests for them have been sent: what they said of a transfer is over.</summary>
-    public override void DigestTo(StateDigest digest)
+    public override void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_granted, State.Configuration.Quorums);
         digest.Add(_refused, State.Configuration.Quorums);

@@ -185,7 +185,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
     public override void OnRead(ReadRequested read)
     {
         Attend();
-        if (read.Level == ReadLevel.Strong && !State.Leader.IsNone)
+        if (read.Level == LineReadLevel.Strong && !State.Leader.IsNone)
         {
             _reads.Forward(read.Requests);
         }
@@ -393,7 +393,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
         return fork;
     }
 
-    public override void DigestTo(StateDigest digest)
+    public override void DigestTo(FingerprintBuilder digest)
     {
         _reads.DigestTo(digest);
         digest.AddRemaining(_electionDue);

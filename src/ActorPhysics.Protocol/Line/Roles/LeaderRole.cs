@@ -264,7 +264,7 @@ internal sealed class LeaderRole : Role
             return;
         }
 
-        if (read.Level == ReadLevel.Lease)
+        if (read.Level == LineReadLevel.Lease)
         {
             _reads.ServeByLease(read.Requests);
             SendRoundIfWanted(renewsLease: true);
@@ -765,7 +765,7 @@ internal sealed class LeaderRole : Role
 
     public override Role Fork(in RoleParts parts) => new LeaderRole(this, in parts);
 
-    public override void DigestTo(StateDigest digest)
+    public override void DigestTo(FingerprintBuilder digest)
     {
         TimeSpan limit = State.Options.ElectionTimeoutMaximum;
         digest.Add(_authority.LeaderEpoch);

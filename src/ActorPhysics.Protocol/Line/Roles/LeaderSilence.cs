@@ -196,7 +196,7 @@ internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOn
             IsAsleep = IsAsleep,
         };
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.AddAge(_busyAt, state.Options.QuiesceAfter ?? TimeSpan.Zero);
         digest.Add(_isOffered);

@@ -15,7 +15,7 @@ internal sealed class LeadershipTransfer(RequestToken request, ReplicaId target,
     public ReplicaId Target { get; } = target;
     public MonotonicTime Deadline { get; } = deadline;
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(Request.Source);
         digest.Add(Request.Request);

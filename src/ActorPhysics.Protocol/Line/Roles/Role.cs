@@ -123,7 +123,7 @@ internal abstract class Role(ReplicaState state, IRoleSwitch roles)
     /// <summary>The same role in a fork of the replica.</summary>
     public abstract Role Fork(in RoleParts parts);
 
-    public abstract void DigestTo(StateDigest digest);
+    public abstract void DigestTo(FingerprintBuilder digest);
 }
 
 /// <summary>The ways from one role to another; <see cref="LineReplica"/> is the switch.</summary>

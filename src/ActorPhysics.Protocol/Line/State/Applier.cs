@@ -36,7 +36,8 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
     // The record that withdrew the journal's claim that the next entry was never applied.
     private RecordNumber _withdrawal;
 
-    private readonly record struct WaitingRead(ReadLevel Level, IReadOnlyList<RequestToken> Requests, LogIndex Frontier, ReadCertificate Certificate, MonotonicTime Since);
+    private readonly record struct WaitingRead(LineReadLevel Level, IReadOnlyList<RequestToken> Requests,
+        LogIndex Frontier, ReadCertificate Certificate, MonotonicTime Since);
 
     public void AwaitWrite(LogIndex index, IReadOnlyList<RequestToken> requests)
     {
@@ -51,7 +52,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
     }
 
     /// <summary>Serves the reads once A reaches the certificate's frontier.</summary>
-    public void AwaitRead(ReadLevel level, IReadOnlyList<RequestToken> requests, LogIndex frontier, ReadCertificate certificate)
+    public void AwaitRead(LineReadLevel level, IReadOnlyList<RequestToken> requests, LogIndex frontier, ReadCertificate certificate)
     {
         if (state.Boundaries.Applied >= frontier)
         {
@@ -295,7 +296,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
         return fork;
     }
 
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(_handedOut);
         digest.Add(IsHalted);

@@ -195,7 +195,7 @@ internal sealed class Gateway(ReplicaState state)
 
     public Gateway Fork(ReplicaState forked) => new(forked) { _marks = ((ReplicaId, JournalMark)[])_marks.Clone(), _rejected = _rejected };
 
-    public void DigestTo(StateDigest digest) =>
+    public void DigestTo(FingerprintBuilder digest) =>
         digest.AddUnordered(_marks, static (each, known) =>
         {
             each.Add(known.Key);

@@ -93,7 +93,7 @@ internal sealed class JournalCursor
     /// Records count by how many of them are awaited, not by their numbers: a journal behaves the same however many records came before. Which
     /// of the durable ones may be deleted is no part of it: a journal tells the same before and after.
     /// </summary>
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(Awaited(Last));
         digest.Add(_waiting.Count - _waitingHead);

@@ -463,7 +463,7 @@ internal sealed class ReplicaState
     public ReplicaState Fork() => new(this);
 
     /// <summary>The draws to come are left out: to a search, chance is one more input.</summary>
-    public void DigestTo(StateDigest digest)
+    public void DigestTo(FingerprintBuilder digest)
     {
         digest.Add(Self);
         digest.Add(Configuration.Group.Value);

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>
 /// The members that a request leaves out, with their values, as white space before a closing brace. A reader that lacks the members sees nothing. One that

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>Gives renamed members their former names. Other builds read these bytes, and compare them in votes, seals and digests.</summary>
 internal sealed class FormerNameWalk(ReadOnlySequence<byte> document) : MemberWalk(document)

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Wire.Machines;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>What the JSON of a type consists of in one <see cref="JsonForm"/>.</summary>
 internal sealed class Layout
@@ -24,7 +24,7 @@ internal sealed class Layout
         }
 
         Info = info is { Kind: JsonTypeInfoKind.Object } ? info : null;
-        Members = [.. Info?.Properties.Where(each => !each.IsExtensionData).Select(each => new Member(each, this)) ?? []];
+        Members = [.. Info?.Properties.Where(each => !each.IsExtensionData).Select(each => new JsonMember(each, this)) ?? []];
         ReadsAnyMember = Info?.Properties.Any(each => each.IsExtensionData) == true;
         Removed = Info is null ? [] : [.. shape.Type.GetCustomAttributes<RemovedMemberAttribute>(inherit: true).Select(each => each.Name)];
         _reach = new(FindReach);
@@ -39,7 +39,7 @@ internal sealed class Layout
 
     /// <summary>Null unless the type is written member by member.</summary>
     public JsonTypeInfo? Info { get; }
-    public Member[] Members { get; }
+    public JsonMember[] Members { get; }
 
     /// <summary>Whether it has a member with <c>JsonExtensionData</c>.</summary>
     public bool ReadsAnyMember { get; }

@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>A member as a document holds it. Offsets count from the document's start.</summary>
 /// <param name="Member">Null if the type has none of that name.</param>
 /// <param name="OtherName">The stored name if it is not the member's own.</param>
-internal readonly record struct StoredMember(Member? Member, string? OtherName, long Start, long ValueStart, long End)
+internal readonly record struct StoredMember(JsonMember? Member, string? OtherName, long Start, long ValueStart, long End)
 {
     public bool IsDiscriminator => Member is null && OtherName is null;
 
@@ -47,7 +47,7 @@ internal abstract class MemberWalk(ReadOnlySequence<byte> document)
     {
     }
 
-    protected virtual bool Enters(Member member, long valueStart) => true;
+    protected virtual bool Enters(JsonMember member, long valueStart) => true;
 
     /// <summary>The path of a member of the current object, such as <c>accounts[].cents</c>.</summary>
     protected string PathOf(string name) => string.Concat(_path.Append(name).Select((step, i) => i == 0 || step == Item ? step : "." + step));
@@ -159,7 +159,7 @@ internal abstract class MemberWalk(ReadOnlySequence<byte> document)
         for (; reader.TokenType == JsonTokenType.PropertyName; reader.Read())
         {
             long start = reader.TokenStartIndex;
-            Member? member = Find(ref reader, layout, _open.Count - first, out string? otherName);
+            JsonMember? member = Find(ref reader, layout, _open.Count - first, out string? otherName);
             reader.Read();
             long valueStart = reader.TokenStartIndex;
             _path.Add(otherName ?? member!.Name);
@@ -192,14 +192,14 @@ internal abstract class MemberWalk(ReadOnlySequence<byte> document)
     }
 
     /// <param name="likely">Members usually come in the order of the layout.</param>
-    private static Member? Find(ref Utf8JsonReader reader, Layout layout, int likely, out string? otherName)
+    private static JsonMember? Find(ref Utf8JsonReader reader, Layout layout, int likely, out string? otherName)
     {
-        Member[] members = layout.Members;
+        JsonMember[] members = layout.Members;
         otherName = null;
-        Member? unread = null;
+        JsonMember? unread = null;
         for (int i = 0; i < members.Length && unread is null; i++)
         {
-            Member member = members[(likely + i) % members.Length];
+            JsonMember member = members[(likely + i) % members.Length];
             if (reader.ValueTextEquals(member.Utf8Name))
             {
                 if (member.IsRead)
@@ -212,7 +212,7 @@ internal abstract class MemberWalk(ReadOnlySequence<byte> document)
         }
 
         string name = reader.GetString()!;
-        Member? renamed = Array.Find(members, each => each.IsRead && (each.FormerNames.Contains(name, StringComparer.OrdinalIgnoreCase)
+        JsonMember? renamed = Array.Find(members, each => each.IsRead && (each.FormerNames.Contains(name, StringComparer.OrdinalIgnoreCase)
             || (layout.Options.PropertyNameCaseInsensitive && each.Name.Equals(name, StringComparison.OrdinalIgnoreCase))));
         otherName = renamed is null && unread is not null ? null : name;
         return renamed ?? unread;

@@ -3,7 +3,7 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>Prepares a document for the serializer: applies declared renames and removals, and puts back what a <see cref="DefaultsNote"/> holds. Lists what nothing reads.</summary>
 internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(document)
@@ -17,7 +17,7 @@ internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(
     ];
 
     private readonly OrderedDictionary<(string Path, Layout Owner), UnreadMember> _unread = [];
-    private readonly Dictionary<Member, byte[]> _noted = [];
+    private readonly Dictionary<JsonMember, byte[]> _noted = [];
 
     /// <summary>Whether to pass over an unread member that holds nothing, unless it may have been renamed to one with another default.</summary>
     public bool ForgivesEmpty { get; init; }
@@ -58,7 +58,7 @@ internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(
         }
 
         ReadNote(layout, members, close);
-        foreach (Member member in layout.Members)
+        foreach (JsonMember member in layout.Members)
         {
             byte[]? value = _noted.GetValueOrDefault(member);
             if ((value is null && (!member.IsRequired || Missing is not null)) || Holds(members, member))
@@ -78,7 +78,7 @@ internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(
         }
     }
 
-    private static bool Holds(ReadOnlySpan<StoredMember> members, Member member, bool underOwnName = false)
+    private static bool Holds(ReadOnlySpan<StoredMember> members, JsonMember member, bool underOwnName = false)
     {
         foreach (StoredMember stored in members)
         {
@@ -98,7 +98,7 @@ internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(
             return false;
         }
 
-        foreach (Member member in layout.Members)
+        foreach (JsonMember member in layout.Members)
         {
             if (member is { IsRead: true, IsAlwaysWritten: true } && !Holds(members, member)
                 && !(member.Default is { } unset && IsEmpty(unset) && (member.MayBeNull || !unset.AsSpan().SequenceEqual("null"u8))))
@@ -140,9 +140,9 @@ internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(
         foreach (JsonProperty noted in note.EnumerateObject())
         {
             ReadOnlySpan<byte> value = JsonMarshal.GetRawUtf8Value(noted.Value);
-            Member? member = Array.Find(layout.Members, each => each.IsRead && noted.NameEquals(each.Name))
+            JsonMember? member = Array.Find(layout.Members, each => each.IsRead && noted.NameEquals(each.Name))
                 ?? Array.Find(layout.Members, each => each.IsRead && each.FormerNames.Contains(noted.Name, StringComparer.OrdinalIgnoreCase));
-            if (member is not null && value.Length <= Member.MaxDefaultBytes)
+            if (member is not null && value.Length <= JsonMember.MaxDefaultBytes)
             {
                 _noted[member] = value.ToArray();
             }

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>Remembers the notes that only repeat this build's default arguments. Nearly all do, and a document with no others needs no walk.</summary>
 internal sealed class RedundantNotes(Layout root)

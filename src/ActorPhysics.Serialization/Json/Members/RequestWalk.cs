@@ -1,13 +1,13 @@
 using System.Buffers;
 
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>
 /// Takes out of a command or a query what a replica with older code may not know: optional members that are not set, and new names.
 /// </summary>
 internal sealed class RequestWalk(ReadOnlySequence<byte> document) : MemberWalk(document)
 {
-    private readonly HashSet<Member> _noted = [];
+    private readonly HashSet<JsonMember> _noted = [];
 
     /// <summary>Only a replica may do that: a client's type may compute what the machine's type reads.</summary>
     public bool DropsComputed { get; init; }
@@ -18,7 +18,7 @@ internal sealed class RequestWalk(ReadOnlySequence<byte> document) : MemberWalk(
     /// <summary>Whether a member was left out because of its initializer, which may give a reader another value.</summary>
     public bool ReliesOnInitializer { get; private set; }
 
-    protected override bool Enters(Member member, long valueStart) => member.Default is not { } unset || !StartsWith(valueStart, unset);
+    protected override bool Enters(JsonMember member, long valueStart) => member.Default is not { } unset || !StartsWith(valueStart, unset);
 
     protected override void OnObject(Layout layout, Span<StoredMember> members, long close)
     {

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Serialization;
+namespace ActorPhysics.Serialization.Json.Members;
 
 /// <summary>A member that a document holds and its type does not read.</summary>
 /// <param name="Path">With <c>[]</c> for the items of a collection, so it stands for all of them.</param>
@@ -6,7 +6,7 @@ namespace ActorPhysics.Serialization;
 internal sealed record UnreadMember(string Path, string Name, Layout Owner)
 {
     /// <summary>The type's member of that name, which is ignored or cannot be set; null if it has none.</summary>
-    public Member? Namesake { get; init; }
+    public JsonMember? Namesake { get; init; }
 
     /// <summary>The JSON of a type discriminator that names no subtype; null for any other member.</summary>
     public string? Discriminator { get; init; }

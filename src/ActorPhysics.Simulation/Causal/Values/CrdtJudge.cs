@@ -1,5 +1,6 @@
 using System.Text;
-using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Core.Causal;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Protocol.Crdts;
 
 namespace ActorPhysics.Simulation.Causal.Values;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Protocol.Crdts;
 
 namespace ActorPhysics.Simulation.Causal.Values;

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Crdts;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Randomness;
 

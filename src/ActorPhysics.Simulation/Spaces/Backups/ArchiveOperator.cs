@@ -1,10 +1,12 @@
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Nodes.Backup.Archive;
+using ActorPhysics.Nodes.Backup.Restore;
+using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;

@@ -65,7 +65,8 @@ internal sealed class BackupOperator(SpaceRun run, ConfigDriver driver, SeededRa
     }
 
     private int WritesDuring(TakenBackup backup) =>
-        run.History.Operations.Count(operation => operation is { Drawn.IsQuery: false, Outcome: OperationOutcome.Ok } && operation.Invoked > backup.Began && operation.Completed < backup.Ended);
+        run.History.Operations.Count(operation => operation is { Drawn.IsQuery: false, Outcome: RecordedOutcome.Ok }
+            && operation.Invoked > backup.Began && operation.Completed < backup.Ended);
 
     private void Count(string what, bool hasHappened = true) => _tally.Add(what, hasHappened ? 1 : 0);
 

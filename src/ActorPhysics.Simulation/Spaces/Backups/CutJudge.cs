@@ -56,13 +56,15 @@ internal sealed class CutJudge(TakenBackup backup, IReadOnlyDictionary<string, s
     }
 
     private static bool HasWritten(OperationRecord write) =>
-        write is { Outcome: OperationOutcome.Ok, Status: CommandStatus.Applied } && KvResult.OutcomeOf(write.Result) is KvOutcome.Stored or KvOutcome.Deleted;
+        write is { Outcome: RecordedOutcome.Ok, Status: CommandStatus.Applied }
+            && KvResult.OutcomeOf(write.Result) is KvOutcome.Stored or KvOutcome.Deleted;
 
     /// <summary>A weak write is acknowledged without its result.</summary>
     private static bool MayHaveWritten(OperationRecord operation) => !operation.Drawn.IsQuery
-        && (operation.Outcome == OperationOutcome.Ok ? operation.Result.Length == 0 || HasWritten(operation) : operation.Outcome != OperationOutcome.Fail);
+        && (operation.Outcome == RecordedOutcome.Ok ? operation.Result.Length == 0 || HasWritten(operation)
+            : operation.Outcome != RecordedOutcome.Fail);
 
-    private static bool Follows(OperationRecord later, OperationRecord earlier) => earlier.Outcome == OperationOutcome.Ok
+    private static bool Follows(OperationRecord later, OperationRecord earlier) => earlier.Outcome == RecordedOutcome.Ok
         && (later.Invoked > earlier.Completed || (later.Place.Coordinate.Group == earlier.Place.Coordinate.Group && later.Place.Coordinate.Index > earlier.Place.Coordinate.Index));
 
     /// <summary>Null for a delete.</summary>
@@ -91,13 +93,15 @@ internal sealed class CutJudge(TakenBackup backup, IReadOnlyDictionary<string, s
         int present = transaction.Appends.Count(append => ElementsOf(append.Key).Contains($"{append.Element}", StringComparer.Ordinal));
         if (present == transaction.Appends.Count)
         {
-            Require($"{transaction} is present", [new(transaction.Begun, transaction.Outcome == OperationOutcome.Fail ? transaction.Ended : WorldTime.Never)]);
+            Require($"{transaction} is present",
+                [new(transaction.Begun,
+                    transaction.Outcome == RecordedOutcome.Fail ? transaction.Ended : WorldTime.Never)]);
         }
         else if (present > 0)
         {
             _faults.Add((InvariantNames.TransactionAtomicity, $"{transaction} is in {present} of its {transaction.Appends.Count} lists"));
         }
-        else if (transaction.Outcome == OperationOutcome.Ok)
+        else if (transaction.Outcome == RecordedOutcome.Ok)
         {
             Require($"{transaction} is missing", [new(default, transaction.Ended)]);
         }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Placement;
 using ActorPhysics.Simulation.Randomness;
@@ -7,8 +6,7 @@ using ActorPhysics.Simulation.Randomness;
 namespace ActorPhysics.Simulation.Spaces.Control;
 
 /// <summary>What an operator asks the config group for.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ControlWish
+internal enum ControlWish
 {
     Split,
     Merge,
@@ -38,8 +36,7 @@ public enum ControlWish
 
 /// <summary>A wish at its moment.</summary>
 /// <param name="Draw">Says of which shard, node or key, counted around.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ControlChange(TimeSpan At, ControlWish Wish, int Draw);
+internal sealed record ControlChange(TimeSpan At, ControlWish Wish, int Draw);
 
 /// <summary>How the shipped config group runs the space.</summary>
 /// <param name="Voters">How many voters the config group has.</param>
@@ -47,8 +44,7 @@ public sealed record ControlChange(TimeSpan At, ControlWish Wish, int Draw);
 /// <param name="IsOfPolicy">Whether the space comes from the settings; else an operator asks for it.</param>
 /// <param name="CourierBytesPerSecond">What a node's couriers may fetch.</param>
 /// <param name="Changes">By time.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ControlPlan(
+internal sealed record ControlPlan(
     int Voters, TimeSpan ReportInterval, bool IsOfPolicy, ConfigPolicy Policy, long CourierBytesPerSecond, ImmutableArray<ControlChange> Changes)
 {
     internal static ControlPlan Draw(SeededRandom random, TimeSpan phase)

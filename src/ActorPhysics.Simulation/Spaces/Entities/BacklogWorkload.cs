@@ -105,7 +105,7 @@ internal sealed class BacklogWorkload : EntityWorkload
         _hangs = false;
         await ReadUntilCompleteAsync(client).ConfigureAwait(false);
         Tally.Add("WaveWorkedOff", _states.Sum(state => state.Waves.Count));
-        Tally.Add("CallEndedUnattempted", _states.Sum(state => state.Answers.Count(answer => answer.End == OrderEnd.NotCarriedOut)));
+        Tally.Add("CallEndedUnattempted", _states.Sum(state => state.Answers.Count(answer => answer.End == RelayEnd.NotCarriedOut)));
     }
 
     private static IEnumerable<string> PathsFrom(string path, int steps) =>
@@ -191,9 +191,9 @@ internal sealed class BacklogWorkload : EntityWorkload
             yield return (Symptom.KeyLost, $"request {lost} was acknowledged, and is in no state");
         }
 
-        foreach (RelayAnswer answer in answers.Where(each => each.End != OrderEnd.InDoubt))
+        foreach (RelayAnswer answer in answers.Where(each => each.End != RelayEnd.InDoubt))
         {
-            if (_keysByOrder.ContainsKey(answer.Number) != (answer.End == OrderEnd.Done))
+            if (_keysByOrder.ContainsKey(answer.Number) != (answer.End == RelayEnd.Done))
             {
                 yield return (Symptom.WrongResult, $"{answer} is not what the provider saw");
             }

@@ -1,6 +1,7 @@
 using ActorPhysics.Client.Outbox;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 

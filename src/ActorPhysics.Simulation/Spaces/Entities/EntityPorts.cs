@@ -1,9 +1,10 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Requests;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Plans;

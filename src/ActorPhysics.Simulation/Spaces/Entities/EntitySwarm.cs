@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
@@ -10,8 +9,7 @@ using ActorPhysics.Simulation.Spaces.Entities.LongCalls;
 namespace ActorPhysics.Simulation.Spaces.Entities;
 
 /// <summary>Draws short runs of the space <c>entities</c>, under the shipped config group.</summary>
-[Experimental("APINTERNAL")]
-public static class EntitySwarm
+internal static class EntitySwarm
 {
     private const ulong Purpose = 110;
     private const ulong WorkloadPurpose = 111;

@@ -4,7 +4,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Clients;

@@ -6,7 +6,6 @@ using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
-using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Spaces.Entities;
 

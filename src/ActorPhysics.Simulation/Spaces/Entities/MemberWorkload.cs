@@ -4,7 +4,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Processes;
@@ -89,9 +89,9 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
     }
 
     private static StateMachineRegistry Register() =>
-        StateMachineRegistry.WithBuiltIns().AddEntity<Member>(Member.Name).AddEntity<Pollster>(Pollster.Name);
+        StateMachineRegistry.WithBuiltIns().AddEntity<MemberEntity>(MemberEntity.Name).AddEntity<Pollster>(Pollster.Name);
 
-    private static EntityEvents<Enrolled> EventsOf(EntityClient client) => client.Events<Enrolled>(Member.Name);
+    private static EntityEvents<Enrolled> EventsOf(EntityClient client) => client.Events<Enrolled>(MemberEntity.Name);
 
     private bool IsAtRest(SimulatedGroup group) =>
         Run.LeaderOf(group.Founding.Group)?.Actor is { } leader
@@ -113,8 +113,8 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
         try
         {
             await (key is null && Random.OneIn(2)
-                ? MaybeRemote(client).TransactAsync(transaction => transaction.Get(Member.Name, id).AskAsync(request))
-                : client.Get<Member>(id).AskAsync(request, key)).ConfigureAwait(false);
+                ? MaybeRemote(client).TransactAsync(transaction => transaction.Get(MemberEntity.Name, id).AskAsync(request))
+                : client.Get<MemberEntity>(id).AskAsync(request, key)).ConfigureAwait(false);
             enrolment.DoneAt = ++_step;
         }
         catch (RefusedException)
@@ -127,7 +127,7 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
         {
             // An erasure may come between the request and its repeat.
             await DelayAsync(client, Random.Exponential(Pause / 2)).ConfigureAwait(false);
-            await client.Get<Member>(id).AskAsync(request, key).ConfigureAwait(false);
+            await client.Get<MemberEntity>(id).AskAsync(request, key).ConfigureAwait(false);
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
         {
             foreach (Enrolment step in steps)
             {
-                await transaction.Get(Member.Name, step.Id).AskAsync(new Enrol(step.Number, step.Email)).ConfigureAwait(false);
+                await transaction.Get(MemberEntity.Name, step.Id).AskAsync(new Enrol(step.Number, step.Email)).ConfigureAwait(false);
             }
         }).ConfigureAwait(false);
         Array.ForEach(steps, step => step.DoneAt = ++_step);
@@ -149,7 +149,7 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
     {
         int began = ++_step;
         _judge.MayBeErased.Add(id);
-        await client.Get<Member>(id).AskAsync(new Forget()).ConfigureAwait(false);
+        await client.Get<MemberEntity>(id).AskAsync(new Forget()).ConfigureAwait(false);
         _judge.ErasedFrom[id] = Math.Max(began, _judge.ErasedFrom.GetValueOrDefault(id));
         Tally.Add("Erased");
     }

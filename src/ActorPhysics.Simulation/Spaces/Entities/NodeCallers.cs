@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;

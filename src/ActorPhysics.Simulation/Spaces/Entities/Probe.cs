@@ -104,7 +104,7 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
     private int Run(ProbeCall call)
     {
         // A read that looked at the time would never be served locally.
-        HandlerRun run = history.BeginRun(Id, call, State.Writer, call.Action == ProbeAction.Read ? default : Now);
+        ProbeRun run = history.BeginRun(Id, call, State.Writer, call.Action == ProbeAction.Read ? default : Now);
         switch (call.Action)
         {
             case ProbeAction.Write:
@@ -122,9 +122,9 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
         }
     }
 
-    private HandlerRun Receive(object cause)
+    private ProbeRun Receive(object cause)
     {
-        HandlerRun run = history.BeginRun(Id, cause, State.Writer, Now);
+        ProbeRun run = history.BeginRun(Id, cause, State.Writer, Now);
         if (cause is ProbeTimer timer && Random.OneIn(2))
         {
             // This is how a periodic timer ends.
@@ -136,14 +136,14 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
         return run;
     }
 
-    private int End(HandlerRun run)
+    private int End(ProbeRun run)
     {
         run.Writes = !Random.OneIn(10);
         return run.Writes ? run.Number : throw new InvalidOperationException($"run {run.Number} fails");
     }
 
     /// <summary>A delivery starts less than one other on average, so the entities come to rest.</summary>
-    private void Act(HandlerRun run)
+    private void Act(ProbeRun run)
     {
         (State.Writer, State.Color) = (run.Number, run.Color);
         State.Padding = run.Number % 8 == 0 ? "" : history.Padding;
@@ -195,7 +195,7 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
         }
     }
 
-    private void Cancel(HandlerRun run, string name)
+    private void Cancel(ProbeRun run, string name)
     {
         CancelTimer(name);
         run.Timers.Add((name, null));

@@ -12,7 +12,7 @@ internal sealed record PlannedTimer(int Setter, DateTimeOffset Due, TimeSpan? Pe
 /// <summary>What one run of a handler saw and asked for, whether or not it took effect.</summary>
 /// <param name="Number">Its place among all events of the history.</param>
 /// <param name="Parent">The run whose state it saw; 0 if the entity did not exist.</param>
-internal sealed record HandlerRun(int Number, string Entity, object Cause, int Parent, DateTimeOffset Now, int Color)
+internal sealed record ProbeRun(int Number, string Entity, object Cause, int Parent, DateTimeOffset Now, int Color)
 {
     /// <summary>The latest that a right clock could have shown when it ran.</summary>
     public DateTimeOffset LatestTrueTime { get; init; } = DateTimeOffset.MaxValue;
@@ -122,11 +122,11 @@ internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : I
     /// <summary>Runs that saw items of another version than their state.</summary>
     public List<string> TornReads { get; } = [];
 
-    public SortedDictionary<int, HandlerRun> Runs { get; } = [];
+    public SortedDictionary<int, ProbeRun> Runs { get; } = [];
 
     public int Last { get; private set; }
 
-    /// <inheritdoc cref="HandlerRun.LatestTrueTime"/>
+    /// <inheritdoc cref="ProbeRun.LatestTrueTime"/>
     public Func<DateTimeOffset> LatestTrueTime { get; set; } = () => DateTimeOffset.MaxValue;
 
     /// <summary>Whether an error of a node's time is that of most clocks.</summary>
@@ -134,10 +134,10 @@ internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : I
 
     public int Next() => ++Last;
 
-    public HandlerRun BeginRun(string entity, object cause, int parent, DateTimeOffset now)
+    public ProbeRun BeginRun(string entity, object cause, int parent, DateTimeOffset now)
     {
         DateTimeOffset latest = LatestTrueTime();
-        var run = new HandlerRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors))
+        var run = new ProbeRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors))
         {
             IsLate = parent == 0 && (cause is ProbeRequest || (cause is ProbeMessage own && Runs[own.Sender].Entity == entity)),
             LatestTrueTime = latest,

@@ -18,8 +18,8 @@ internal sealed class ProbeJudge
 
     // The states of each entity in order, with those inside transactions. The first is 0, as is each deletion.
     private readonly SortedDictionary<string, List<int>> _states = new(StringComparer.Ordinal);
-    private readonly List<HandlerRun> _committed;
-    private readonly ILookup<int, HandlerRun> _byOperation;
+    private readonly List<ProbeRun> _committed;
+    private readonly ILookup<int, ProbeRun> _byOperation;
 
     // The answers and messages that have found their entity deleted.
     private readonly HashSet<object> _late;
@@ -61,7 +61,7 @@ internal sealed class ProbeJudge
                 }
             }
 
-            lists.End(TransactionOutcome.Committed, Math.Min(ended, ++end));
+            lists.End(ObservedOutcome.Committed, Math.Min(ended, ++end));
         }
 
         foreach (ProbeOperation operation in _seen.Operations)
@@ -69,7 +69,7 @@ internal sealed class ProbeJudge
             Add(operation.Began, operation.Ended, (operation.Reply is [] ? _byOperation[operation.Began] : operation.Reply.Select(RunOf)).SelectMany(StepOf));
         }
 
-        foreach (HandlerRun delivery in _byOperation[0])
+        foreach (ProbeRun delivery in _byOperation[0])
         {
             Add(delivery.Number, int.MaxValue, StepOf(delivery));
         }
@@ -79,7 +79,8 @@ internal sealed class ProbeJudge
             Add(read.Began, read.Ended, [(read.Entity, PlaceOf(read.State), false)]);
         }
 
-        foreach (HandlerRun last in _committed.Where(run => IsDeleted(run.Number) && !Replied().Any(each => each.Run.Deletes && each.Run.Parent == run.Number)))
+        foreach (ProbeRun last in _committed.Where(
+            run => IsDeleted(run.Number) && !Replied().Any(each => each.Run.Deletes && each.Run.Parent == run.Number)))
         {
             Add(last.Number, int.MaxValue, [(last.Entity, PlaceOf(last.Number), true)]);
         }
@@ -100,22 +101,23 @@ internal sealed class ProbeJudge
         tally.Add("Deletion", _committed.Count(run => IsDeleted(run.Number)));
     }
 
-    private HandlerRun RunOf(int number) => _history.Runs[number];
+    private ProbeRun RunOf(int number) => _history.Runs[number];
 
     /// <summary>Negative if the run took no effect.</summary>
     private int PlaceOf(int state) => _states[RunOf(state).Entity].IndexOf(state);
 
     private bool IsDeleted(int state) => PlaceOf(state) is > 0 and var place && _states[RunOf(state).Entity] is var states && place + 1 < states.Count && states[place + 1] == 0;
 
-    private bool SawOwnWrite(HandlerRun run) =>
+    private bool SawOwnWrite(ProbeRun run) =>
         run is { Parent: not 0, Cause: ProbeCall call } && RunOf(run.Parent).Cause is ProbeCall earlier && earlier.Operation == call.Operation && earlier.Step < call.Step;
 
     private IEnumerable<int> WithEarlierSteps(int state) => state != 0 && SawOwnWrite(RunOf(state)) ? WithEarlierSteps(RunOf(state).Parent).Append(state) : [state];
 
-    private IEnumerable<(ProbeOperation Operation, HandlerRun Run)> Replied() => _seen.Operations.SelectMany(operation => operation.Reply.Select(run => (operation, RunOf(run))));
+    private IEnumerable<(ProbeOperation Operation, ProbeRun Run)> Replied() =>
+        _seen.Operations.SelectMany(operation => operation.Reply.Select(run => (operation, RunOf(run))));
 
     /// <summary>An entity that was deleted has been absent more than once, so only <see cref="ReadFaults"/> judges a read of that.</summary>
-    private IEnumerable<(string, int, bool)> StepOf(HandlerRun run) =>
+    private IEnumerable<(string, int, bool)> StepOf(ProbeRun run) =>
         PlaceOf(run.Number) is > 0 and var place ? [(run.Entity, place - 1, true)]
         : SawOwnWrite(run) ? []
         : run.Parent != 0 ? [(run.Entity, PlaceOf(run.Parent), run.Deletes)]
@@ -124,12 +126,13 @@ internal sealed class ProbeJudge
 
     private IEnumerable<(Symptom, string)> ChainFaults()
     {
-        foreach (IGrouping<object, HandlerRun> twice in _committed.Where(run => run.Cause is not ProbeTimer).GroupBy(run => run.Cause).Where(runs => runs.Skip(1).Any()))
+        foreach (IGrouping<object, ProbeRun> twice in _committed.Where(run => run.Cause is not ProbeTimer)
+            .GroupBy(run => run.Cause).Where(runs => runs.Skip(1).Any()))
         {
             yield return (Symptom.ExecutedTwice, $"{string.Join(" and ", twice)} took effect");
         }
 
-        foreach (HandlerRun late in _committed.Where(run => run.IsLate))
+        foreach (ProbeRun late in _committed.Where(run => run.IsLate))
         {
             yield return (Symptom.WrongResult, $"{late} has created its deleted entity again");
         }
@@ -145,7 +148,7 @@ internal sealed class ProbeJudge
 
     private IEnumerable<(Symptom, string)> OperationFaults()
     {
-        foreach (IGrouping<int, HandlerRun> runs in _byOperation.Where(runs => runs.Key != 0))
+        foreach (IGrouping<int, ProbeRun> runs in _byOperation.Where(runs => runs.Key != 0))
         {
             if (_seen.Operations.Find(each => each.Began == runs.Key) is not { MayHaveTakenEffect: true } operation)
             {
@@ -157,7 +160,7 @@ internal sealed class ProbeJudge
             }
         }
 
-        foreach ((ProbeOperation operation, HandlerRun run) in Replied())
+        foreach ((ProbeOperation operation, ProbeRun run) in Replied())
         {
             if (run.Operation != operation.Began || (!operation.IsRefused && (run.Deletes ? !IsDeleted(run.Parent) : run.Writes && PlaceOf(run.Number) < 0)))
             {
@@ -182,7 +185,7 @@ internal sealed class ProbeJudge
                 continue;
             }
 
-            HandlerRun run = RunOf(state);
+            ProbeRun run = RunOf(state);
             if (run.Cause is ProbeTimer fired)
             {
                 PlannedTimer? timer = timers.GetValueOrDefault(fired.Name);
@@ -209,7 +212,9 @@ internal sealed class ProbeJudge
             yield return (Symptom.KeyLost, $"the timer of {RunOf(pending.Setter)} has not fired");
         }
 
-        bool MayCount(HandlerRun run) => _seen.Operations.Exists(each => each.Began == run.Operation && (each.Reply is [] ? each.IsInDoubt : each.Reply[0] == run.Number));
+        bool MayCount(ProbeRun run) =>
+            _seen.Operations.Exists(each =>
+                each.Began == run.Operation && (each.Reply is [] ? each.IsInDoubt : each.Reply[0] == run.Number));
     }
 
     /// <summary>Each period that was due when a timer fired and went on has either fired too, or is recorded as missed.</summary>
@@ -223,9 +228,9 @@ internal sealed class ProbeJudge
         }
     }
 
-    private long CountLeastMissed(ProbeTimer cause, HandlerRun[] firings)
+    private long CountLeastMissed(ProbeTimer cause, ProbeRun[] firings)
     {
-        HandlerRun setter = RunOf(cause.Setter);
+        ProbeRun setter = RunOf(cause.Setter);
         int last = Array.FindLastIndex(firings, run => !run.Timers.Exists(each => each.Name == cause.Name));
         bool wereClocksRight = firings.Append(setter).All(run => run.ErrorOfAll == TimeSpan.Zero);
         return last >= 0 && wereClocksRight
@@ -235,7 +240,7 @@ internal sealed class ProbeJudge
     }
 
     /// <summary>While most clocks are ahead, whatever is due by them fires. A timer that wrong clocks set has no due time by true time.</summary>
-    private string? Earliness(HandlerRun run, PlannedTimer timer)
+    private string? Earliness(ProbeRun run, PlannedTimer timer)
     {
         if (run.ErrorOfAll > TimeSpan.Zero || RunOf(timer.Setter).ErrorOfAll != TimeSpan.Zero)
         {
@@ -287,7 +292,7 @@ internal sealed class ProbeJudge
             }
         }
 
-        foreach (HandlerRun run in _committed)
+        foreach (ProbeRun run in _committed)
         {
             if (run.CallsService && !_committed.Exists(each => each.Entity == run.Entity && each.Cause.Equals(new ProbeRequest(run.Number))))
             {
@@ -302,7 +307,7 @@ internal sealed class ProbeJudge
     }
 
     /// <summary>Whether the two runs handled the same client's call, message, answer or single firing. They must then use the same key.</summary>
-    private bool HaveOneCause(HandlerRun one, HandlerRun other) => one == other || (one.Cause.Equals(other.Cause) && one.Cause switch
+    private bool HaveOneCause(ProbeRun one, ProbeRun other) => one == other || (one.Cause.Equals(other.Cause) && one.Cause switch
     {
         ProbeCall => false,
         ProbeTimer timer => RunOf(timer.Setter).Timers.FindLast(each => each.Name == timer.Name).Timer?.Period is null,
@@ -310,7 +315,7 @@ internal sealed class ProbeJudge
     });
 
     /// <summary>Whether the two runs descend from one run by the same steps. Only then may they use the same key.</summary>
-    private bool HaveOneRoot(HandlerRun one, HandlerRun other) => one == other || (one.Entity == other.Entity && (one.Cause, other.Cause) switch
+    private bool HaveOneRoot(ProbeRun one, ProbeRun other) => one == other || (one.Entity == other.Entity && (one.Cause, other.Cause) switch
     {
         (ProbeTimer a, ProbeTimer b) => a.Name == b.Name && HaveOneRoot(RunOf(a.Setter), RunOf(b.Setter)),
         (ProbeMessage a, ProbeMessage b) => a.Index == b.Index && HaveOneRoot(RunOf(a.Sender), RunOf(b.Sender)),
@@ -346,7 +351,8 @@ internal sealed class ProbeJudge
     {
         foreach (SortedDictionary<string, int> moment in _seen.Moments)
         {
-            bool? Shows(HandlerRun run) => moment.TryGetValue(run.Entity, out int state) ? PlaceOf(state) >= PlaceOf(run.Number) : _states[run.Entity].LastIndexOf(0) == 0 ? false : null;
+            bool? Shows(ProbeRun run) => moment.TryGetValue(run.Entity, out int state)
+                ? PlaceOf(state) >= PlaceOf(run.Number) : _states[run.Entity].LastIndexOf(0) == 0 ? false : null;
             if (moment.Values.Any(state => PlaceOf(state) < 0) || _byOperation.Any(runs => runs.Key != 0 && runs.Any(run => Shows(run) == true) && runs.Any(run => Shows(run) == false)))
             {
                 yield return (Symptom.WrongRead, $"the list {string.Join(' ', moment)} of one moment shows an uncommitted state, or a part of a transaction");

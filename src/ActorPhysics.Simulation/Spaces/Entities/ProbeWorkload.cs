@@ -8,7 +8,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;

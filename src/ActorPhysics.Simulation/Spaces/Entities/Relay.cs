@@ -14,7 +14,7 @@ internal sealed record CancelOrder(int Number);
 
 internal sealed record ProviderRequest(int Number) : IRequest<int>;
 
-internal enum OrderEnd
+internal enum RelayEnd
 {
     Done,
     InDoubt,
@@ -33,7 +33,7 @@ internal sealed class RelayState
     public List<RelayAnswer> Answers { get; } = [];
 }
 
-internal sealed record RelayAnswer(int Number, OrderEnd End);
+internal sealed record RelayAnswer(int Number, RelayEnd End);
 
 /// <summary>An entity whose messages fan out in cycles, and which calls providers. Its state lists all that it has handled.</summary>
 internal sealed class Relay : Entity<RelayState>
@@ -82,8 +82,8 @@ internal sealed class Relay : Entity<RelayState>
 
     public void Handle(Answer<ProviderRequest, int> answer) => State.Answers.Add(new RelayAnswer(answer.Request.Number, answer switch
     {
-        { Failure: null } => OrderEnd.Done,
-        { IsInDoubt: true } => OrderEnd.InDoubt,
-        _ => OrderEnd.NotCarriedOut,
+        { Failure: null } => RelayEnd.Done,
+        { IsInDoubt: true } => RelayEnd.InDoubt,
+        _ => RelayEnd.NotCarriedOut,
     }));
 }

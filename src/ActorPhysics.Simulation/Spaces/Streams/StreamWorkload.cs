@@ -1,9 +1,9 @@
-using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Nodes.Replicas.StateMachines.Streams;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.World;

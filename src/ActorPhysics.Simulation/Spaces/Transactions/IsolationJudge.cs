@@ -23,7 +23,7 @@ internal sealed class IsolationJudge(IReadOnlyList<TransactionRecord> records, W
 
     public Judgement Judge()
     {
-        foreach (TransactionRecord audit in records.Where(record => record is { Outcome: OperationOutcome.Ok, Sum: not (null or 0) }))
+        foreach (TransactionRecord audit in records.Where(record => record is { Outcome: RecordedOutcome.Ok, Sum: not (null or 0) }))
         {
             _evidence.Add(new Evidence(Symptom.NoLegalOrder, InvariantNames.TransactionAtomicity, $"{audit} counted {audit.Sum} in all accounts, which hold nothing together", audit.Ended.SinceBeginning));
         }
@@ -31,7 +31,7 @@ internal sealed class IsolationJudge(IReadOnlyList<TransactionRecord> records, W
         _evidence.AddRange(records.Where(record => record.Moment is not null).Select(SeenInPart).OfType<Evidence>());
 
         // Nobody will ever see anything of what was never tried.
-        TransactionRecord[] rows = [.. records.Where(record => record.Reads.Count > 0 && (record.IsAsked || record.Outcome == OperationOutcome.Ok))];
+        TransactionRecord[] rows = [.. records.Where(record => record.Reads.Count > 0 && (record.IsAsked || record.Outcome == RecordedOutcome.Ok))];
         Check(IsolationLevel.StrictSerializable, Array.FindAll(rows, row => row.Moment is null));
         HasWriteSkew = Check(IsolationLevel.SnapshotIsolation, rows).CountOf(new AnomalyType(AnomalyKind.AntiDependencyCycle)) > 0;
         return new Judgement(_evidence, _undecided);
@@ -44,7 +44,9 @@ internal sealed class IsolationJudge(IReadOnlyList<TransactionRecord> records, W
         {
             // It is there as soon as the last of its transactions is.
             (FoundAnomaly first, WorldTime at) = report.AnomaliesAt(level)
-                .Select(anomaly => (anomaly, anomaly.Transactions.Select(row => rows[row]).Where(row => row.Outcome == OperationOutcome.Ok).Select(row => row.Ended).DefaultIfEmpty(end).Max()))
+                .Select(anomaly =>
+                    (anomaly, anomaly.Transactions.Select(row => rows[row]).Where(
+                        row => row.Outcome == RecordedOutcome.Ok).Select(row => row.Ended).DefaultIfEmpty(end).Max()))
                 .MinBy(found => found.Item2);
             _evidence.Add(new Evidence(Symptom.NoLegalOrder, InvariantNames.TransactionAtomicity, $"{first.Type}: {first.Draw(report.History)}", at.SinceBeginning));
         }
@@ -60,7 +62,7 @@ internal sealed class IsolationJudge(IReadOnlyList<TransactionRecord> records, W
     private Evidence? SeenInPart(TransactionRecord snapshot)
     {
         SortedSet<string> seen = new(snapshot.Reads.SelectMany(read => read.List.Split(',')), StringComparer.Ordinal);
-        foreach (TransactionRecord record in records.Where(record => record.Outcome == OperationOutcome.Ok && record.Appends.Count > 1))
+        foreach (TransactionRecord record in records.Where(record => record.Outcome == RecordedOutcome.Ok && record.Appends.Count > 1))
         {
             int parts = record.Appends.Count(append => seen.Contains($"{append.Element}"));
             if (parts > 0 && parts < record.Appends.Count)
@@ -83,7 +85,8 @@ internal sealed class IsolationJudge(IReadOnlyList<TransactionRecord> records, W
             history.Begin(record.Process, places[(record, false)], row);
 
             // What was aborted may have read things of several moments: it was aborted for that.
-            foreach ((string key, string list) in record.Outcome == OperationOutcome.Ok && (withSnapshots || !record.IsSnapshotIsolated) ? record.Reads : [])
+            foreach ((string key, string list) in record.Outcome == RecordedOutcome.Ok
+                && (withSnapshots || !record.IsSnapshotIsolated) ? record.Reads : [])
             {
                 history.ReadList(history.Token(key), [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(history.Token)]);
             }
@@ -94,7 +97,8 @@ internal sealed class IsolationJudge(IReadOnlyList<TransactionRecord> records, W
             }
 
             history.End(
-                record.Outcome switch { OperationOutcome.Ok => TransactionOutcome.Committed, OperationOutcome.Fail => TransactionOutcome.Aborted, _ => TransactionOutcome.Unknown },
+                record.Outcome switch { RecordedOutcome.Ok => ObservedOutcome.Committed, RecordedOutcome.Fail =>
+                    ObservedOutcome.Aborted, _ => ObservedOutcome.Unknown },
                 places.GetValueOrDefault((record, true), int.MaxValue));
         }
 

@@ -1,5 +1,5 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Core.Transactions;
 
 namespace ActorPhysics.Simulation.Spaces.Transactions;
 

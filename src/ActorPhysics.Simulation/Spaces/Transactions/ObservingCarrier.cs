@@ -1,7 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Transactions;
-using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Transactions;

@@ -45,8 +45,11 @@ internal sealed class SpaceTransactions : IWorldPart
 
     /// <summary>How often each thing happened that a search should meet.</summary>
     public IEnumerable<KeyValuePair<string, int>> Counts => _tally.Counts
-        .Append(KeyValuePair.Create("TransactionCommitted", Records.Count(record => record.Outcome == OperationOutcome.Ok && record.Tries.Count > 0)))
-        .Append(KeyValuePair.Create("TransactionOverGroups", Records.Count(record => record.Outcome == OperationOutcome.Ok && record.Tries.Count > 0 && record.Tries[^1].Parts > 1)));
+        .Append(KeyValuePair.Create("TransactionCommitted", Records.Count(record => record.Outcome == RecordedOutcome.Ok && record.Tries.Count > 0)))
+        .Append(KeyValuePair.Create(
+            "TransactionOverGroups",
+            Records.Count(record =>
+                record.Outcome == RecordedOutcome.Ok && record.Tries.Count > 0 && record.Tries[^1].Parts > 1)));
 
     public IEnumerable<SpaceSettings> Spaces => [new() { Name = Ledger, Specification = "kv", InitialShards = 2, Replicas = _run.Plan.Replicas }];
 

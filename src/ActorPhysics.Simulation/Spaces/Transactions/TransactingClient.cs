@@ -5,6 +5,7 @@ using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Plans;
@@ -96,7 +97,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
 
     private async Task RunAsync(TransactionRecord record)
     {
-        OperationOutcome outcome;
+        RecordedOutcome outcome;
         try
         {
             outcome = await (random.Below(10) switch
@@ -111,7 +112,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         }
         catch (RequestException failure)
         {
-            outcome = failure.MayHaveTakenEffect ? OperationOutcome.Unknown : OperationOutcome.Fail;
+            outcome = failure.MayHaveTakenEffect ? RecordedOutcome.Unknown : RecordedOutcome.Fail;
         }
 
         if (!record.IsOrphan)
@@ -120,7 +121,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         }
     }
 
-    private async Task<OperationOutcome> ReadSnapshotAsync(TransactionRecord record)
+    private async Task<RecordedOutcome> ReadSnapshotAsync(TransactionRecord record)
     {
         LogTime moment = default;
         string[] values = await _process.Client.ReadSnapshotAsync(level =>
@@ -133,10 +134,10 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         record.Moment = moment;
         record.Reads.AddRange(SpaceTransactions.Lists.Select((list, place) => (list.Key, values[place])));
         record.Sum = values[SpaceTransactions.Lists.Length..].Sum(MoneyIn);
-        return OperationOutcome.Ok;
+        return RecordedOutcome.Ok;
     }
 
-    private async Task<OperationOutcome> CountMoneyAsync(TransactionRecord record)
+    private async Task<RecordedOutcome> CountMoneyAsync(TransactionRecord record)
     {
         List<TransactionStep> steps = [];
         record.Sum = 0;
@@ -148,7 +149,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         return await CommitAsync(record, steps).ConfigureAwait(false);
     }
 
-    private Task<OperationOutcome> MoveMoneyAsync(TransactionRecord record)
+    private Task<RecordedOutcome> MoveMoneyAsync(TransactionRecord record)
     {
         (string Space, string Key) from = random.Pick(SpaceTransactions.Accounts);
         (string Space, string Key) to = random.Pick([.. SpaceTransactions.Accounts.Where(account => account != from)]);
@@ -159,7 +160,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         return CommitAsync(record, steps.ConvertAll(step => plan.SharesKeys && !random.OneIn(8) ? step.WithoutResult() : step));
     }
 
-    private async Task<OperationOutcome> AppendAsync(TransactionRecord record)
+    private async Task<RecordedOutcome> AppendAsync(TransactionRecord record)
     {
         List<TransactionStep> steps = [];
         foreach ((string Space, string Key) list in SpaceTransactions.Lists.Where(_ => random.OneIn(2)).DefaultIfEmpty(SpaceTransactions.Lists[0]))
@@ -174,7 +175,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
     }
 
     /// <summary>Writes whole values that follow from its reads, so a conflict that goes unnoticed loses an element or money.</summary>
-    private async Task<OperationOutcome> RunIsolatedAsync(TransactionRecord record)
+    private async Task<RecordedOutcome> RunIsolatedAsync(TransactionRecord record)
     {
         record.IsSnapshotIsolated = true;
         Transaction transaction = _transactions.Begin(TransactionIsolation.Snapshot);
@@ -219,19 +220,19 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         TextIn(await transaction.ReadAsync(key.Space, Bytes(key.Key), KvQueries.Get(key.Key)).ConfigureAwait(false));
 
     /// <summary>Reads a list and perhaps appends to it by compare-and-set, without a transaction.</summary>
-    private async Task<OperationOutcome> AppendPlainlyAsync(TransactionRecord record)
+    private async Task<RecordedOutcome> AppendPlainlyAsync(TransactionRecord record)
     {
         (string space, string key) = random.Pick(SpaceTransactions.Lists);
         string read = await ReadAsync((space, key), []).ConfigureAwait(false);
         if (MayAppend(record, key, read) is not { } longer)
         {
-            return OperationOutcome.Ok;
+            return RecordedOutcome.Ok;
         }
 
         record.IsAsked = true;
         byte[] command = read.Length == 0 ? KvCommands.CompareAbsentAndSet(key, longer) : KvCommands.CompareAndSet(key, Bytes(read), longer);
         Reply<ReadOnlyMemory<byte>> reply = await new SpaceClient(_process.Client, space).WriteAsync(Bytes(key), command, _deadline.Remaining).ConfigureAwait(false);
-        return KvResult.OutcomeOf(reply.Result.Span) == KvOutcome.Stored ? OperationOutcome.Ok : OperationOutcome.Fail;
+        return KvResult.OutcomeOf(reply.Result.Span) == KvOutcome.Stored ? RecordedOutcome.Ok : RecordedOutcome.Fail;
     }
 
     /// <summary>Records a read. Every second time it records an append too, and returns the longer list.</summary>
@@ -264,10 +265,10 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         return value;
     }
 
-    private async Task<OperationOutcome> CommitAsync(TransactionRecord record, List<TransactionStep> steps) =>
+    private async Task<RecordedOutcome> CommitAsync(TransactionRecord record, List<TransactionStep> steps) =>
         Conclude(record, await _transactions.ExecuteAsync(steps, _deadline.Remaining).ConfigureAwait(false));
 
-    private OperationOutcome Conclude(TransactionRecord record, TransactionOutcome outcome)
+    private RecordedOutcome Conclude(TransactionRecord record, TransactionOutcome outcome)
     {
         if (outcome.Fate == TransactionFate.Unknown && !record.IsOrphan)
         {
@@ -288,8 +289,8 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         _doubtful.Remove(record);
     }
 
-    private static OperationOutcome OutcomeOf(TransactionOutcome outcome) =>
-        outcome.IsCommitted ? OperationOutcome.Ok : outcome.Fate == TransactionFate.Aborted ? OperationOutcome.Fail : OperationOutcome.Unknown;
+    private static RecordedOutcome OutcomeOf(TransactionOutcome outcome) =>
+        outcome.IsCommitted ? RecordedOutcome.Ok : outcome.Fate == TransactionFate.Aborted ? RecordedOutcome.Fail : RecordedOutcome.Unknown;
 
     private static TransactionStep Do((string Space, string Key) key, byte[] command) => TransactionStep.Do(key.Space, Bytes(key.Key), command);
 
@@ -316,14 +317,14 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         MayDie();
     }
 
-    private void End(OperationOutcome outcome)
+    private void End(RecordedOutcome outcome)
     {
         TransactionRecord ended = _current!;
         (ended.Outcome, ended.Ended) = (outcome, run.Events.Now);
         run.Trace?.Note($"-- {Name}: {ended}");
-        _unknown += outcome == OperationOutcome.Unknown ? 1 : 0;
-        LastServed = outcome == OperationOutcome.Ok ? run.Events.Now : LastServed;
-        LastCommit = outcome == OperationOutcome.Ok && ended.Tries.Count > 0 ? run.Events.Now : LastCommit;
+        _unknown += outcome == RecordedOutcome.Unknown ? 1 : 0;
+        LastServed = outcome == RecordedOutcome.Ok ? run.Events.Now : LastServed;
+        LastCommit = outcome == RecordedOutcome.Ok && ended.Tries.Count > 0 ? run.Events.Now : LastCommit;
         _current = null;
         run.After(random.Exponential(plan.ThinkTime), Begin);
     }
@@ -342,7 +343,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         if (_current is { } last)
         {
             last.IsOrphan = true;
-            End(last.IsAsked ? OperationOutcome.Unknown : OperationOutcome.Fail);
+            End(last.IsAsked ? RecordedOutcome.Unknown : RecordedOutcome.Fail);
         }
     }
 }

@@ -78,11 +78,13 @@ internal sealed class TransactionJudge(SpaceTransactions transactions, SortedDic
         {
             Add(Symptom.ExecutedTwice, at, $"{record} took effect under {effects} names");
         }
-        else if (record.Outcome == OperationOutcome.Fail && effects > 0)
+        else if (record.Outcome == RecordedOutcome.Fail && effects > 0)
         {
             Add(Symptom.FalseRefusal, at, $"{record}, and yet it took effect");
         }
-        else if (record.Outcome == OperationOutcome.Ok && tries.Length > 0 && record.Tries[^1].Parts - tries[^1].Keys.Count(part => part.State != PartState.Aborted) is > 0 and var missing)
+        else if (record.Outcome == RecordedOutcome.Ok && tries.Length > 0
+            && record.Tries[^1].Parts - tries[^1].Keys.Count(
+                part => part.State != PartState.Aborted) is > 0 and var missing)
         {
             Add(Symptom.PhantomAcknowledgement, at, $"{record}, and {missing} of its {record.Tries[^1].Parts} parts never took effect");
         }

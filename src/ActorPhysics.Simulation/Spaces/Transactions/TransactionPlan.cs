@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;
@@ -14,8 +13,7 @@ namespace ActorPhysics.Simulation.Spaces.Transactions;
 /// <param name="Deadline">What is not prepared by then is given up.</param>
 /// <param name="DeathsPercent">Of all transactions: their client dies at one of its steps and never comes back; a new one takes its place.</param>
 /// <param name="InDoubtAfter">For so long nodes trust clients to finish by themselves.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransactionPlan(int Clients, TimeSpan ThinkTime, TimeSpan Deadline, int DeathsPercent, TimeSpan InDoubtAfter)
+internal sealed record TransactionPlan(int Clients, TimeSpan ThinkTime, TimeSpan Deadline, int DeathsPercent, TimeSpan InDoubtAfter)
 {
     /// <summary>Any that nobody else has; this one leaves the seeds that tests name as they were.</summary>
     private const ulong Purpose = 38;

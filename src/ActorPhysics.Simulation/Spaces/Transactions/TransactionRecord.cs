@@ -31,8 +31,8 @@ internal sealed class TransactionRecord(int process, WorldTime begun)
     /// <summary>Somebody was asked for a change; before, nobody will ever see anything of it.</summary>
     public bool IsAsked { get; set; }
 
-    /// <summary><see cref="OperationOutcome.Fail"/> when it was aborted, or never begun.</summary>
-    public OperationOutcome Outcome { get; set; }
+    /// <summary><see cref="RecordedOutcome.Fail"/> when it was aborted, or never begun.</summary>
+    public RecordedOutcome Outcome { get; set; }
     public WorldTime Ended { get; set; } = WorldTime.Never;
 
     /// <summary>Its client died in the middle of it, or before it had done all that was left to do.</summary>

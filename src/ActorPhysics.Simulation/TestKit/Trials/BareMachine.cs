@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Machines;
 using ActorPhysics.Protocol.Sessions;
-using ActorPhysics.Serialization;
+using ActorPhysics.Serialization.Snapshots;
 using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Simulation.TestKit.Trials;
@@ -19,35 +20,36 @@ internal sealed class BareMachine(StateMachineDefinition definition, IReplicated
 
     public IReplicatedStateMachine Machine => machine;
 
-    public Outcome Apply(in ApplyContext context, byte[] command)
+    public TrialOutcome Apply(in ApplyContext context, byte[] command)
     {
         _applied.Add((context, command));
         var effects = new EffectBuffer();
         var result = new ArrayBufferWriter<byte>();
         try
         {
-            return machine.Apply(context with { Effects = effects }, command, result) != MachineOutcome.Done ? new Outcome(CommandStatus.Refused, result.WrittenSpan.ToArray(), [])
-                : result.WrittenCount > SessionLimits.Default.MaxResultBytes ? new Outcome(CommandStatus.ResultTooLarge, [], effects.Emitted)
-                : new Outcome(CommandStatus.Applied, result.WrittenSpan.ToArray(), effects.Emitted);
+            return machine.Apply(context with { Effects = effects }, command, result) != MachineOutcome.Done
+                ? new TrialOutcome(CommandStatus.Refused, result.WrittenSpan.ToArray(), [])
+                : result.WrittenCount > SessionLimits.Default.MaxResultBytes ? new TrialOutcome(CommandStatus.ResultTooLarge, [], effects.Emitted)
+                : new TrialOutcome(CommandStatus.Applied, result.WrittenSpan.ToArray(), effects.Emitted);
         }
         catch (UnencodableResultException)
         {
-            return new Outcome(CommandStatus.ResultTooLarge, [], effects.Emitted);
+            return new TrialOutcome(CommandStatus.ResultTooLarge, [], effects.Emitted);
         }
     }
 
-    public Outcome Ask(DrawnOperation query)
+    public TrialOutcome Ask(DrawnOperation query)
     {
         var answer = new ArrayBufferWriter<byte>();
         try
         {
             bool isAnswered = machine.Query(query.Payload, answer) == MachineOutcome.Done;
-            return new Outcome(isAnswered ? CommandStatus.Applied : CommandStatus.Refused, answer.WrittenSpan.ToArray(), []);
+            return new TrialOutcome(isAnswered ? CommandStatus.Applied : CommandStatus.Refused, answer.WrittenSpan.ToArray(), []);
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             // A query may throw: it is refused, and the state goes on.
-            return new Outcome(CommandStatus.Refused, Encoding.UTF8.GetBytes(fault.GetType().Name), []);
+            return new TrialOutcome(CommandStatus.Refused, Encoding.UTF8.GetBytes(fault.GetType().Name), []);
         }
     }
 

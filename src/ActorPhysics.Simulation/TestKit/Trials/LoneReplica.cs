@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Workloads;
@@ -37,7 +38,7 @@ internal sealed class LoneReplica(ReplicatedState state)
     }
 
     /// <summary>Raises the version if the step needs that, and returns the context that the next entry gives its command.</summary>
-    public ApplyContext Prepare(Step step)
+    public ApplyContext Prepare(ScriptStep step)
     {
         if (step.Version > state.MachineVersion)
         {
@@ -49,13 +50,13 @@ internal sealed class LoneReplica(ReplicatedState state)
         return new ApplyContext(Next, EntryOrdinal.First, step.Time) { MachineVersion = step.Version };
     }
 
-    public Outcome Apply(Step step)
+    public TrialOutcome Apply(ScriptStep step)
     {
         Prepare(step);
         return Apply(CommandKind.User, step.Payload, step.Time);
     }
 
-    public Outcome Apply(CommandKind kind, byte[] payload, LogTime time)
+    public TrialOutcome Apply(CommandKind kind, byte[] payload, LogTime time)
     {
         var batch = new CommandBatchWriter();
         batch.Add(new CommandView { Kind = kind, Payload = payload, IsValidated = CommandValidation.HasPayloads(kind) });
@@ -63,7 +64,7 @@ internal sealed class LoneReplica(ReplicatedState state)
         ulong firstEffect = state.Outbox.Next;
         state.ApplyCommands(Next, time, batch.Take(), results);
         AppliedCommand applied = results[EntryOrdinal.First];
-        return new Outcome(
+        return new TrialOutcome(
             applied.Status,
             applied.Status == CommandStatus.ResultTooLarge ? [] : applied.Result.ToArray(),
             [.. state.Outbox.Pending.Values.Where(owed => owed.Number >= firstEffect).Select(owed => new EmittedEffect(owed.Effect.Destination, owed.Effect.OrderingKey, owed.Effect.Payload))]);

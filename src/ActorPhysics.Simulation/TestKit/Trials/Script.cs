@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
@@ -9,7 +10,7 @@ using ActorPhysics.Wire.Commands;
 namespace ActorPhysics.Simulation.TestKit.Trials;
 
 /// <summary>A command with the time of its entry and the machine version in force there.</summary>
-internal sealed record Step(DrawnOperation Command, LogTime Time, int Version)
+internal sealed record ScriptStep(DrawnOperation Command, LogTime Time, int Version)
 {
     public byte[] Payload => Command.Payload;
 
@@ -45,14 +46,14 @@ internal sealed record Script(ImmutableArray<DrawnOperation> Commands, Immutable
     }
 
     /// <summary>The commands that a leader logs, in a group that goes through every version up to the machine's.</summary>
-    public ImmutableArray<Step> StepsOf(StateMachineDefinition machine)
+    public ImmutableArray<ScriptStep> StepsOf(StateMachineDefinition machine)
     {
         ReplicatedState leader = new LoneReplica(machine).State;
         return [.. Timed(Commands, 1, leader.IsVersioned ? machine.Version : 1).Where(step => VersionOf(leader, step.Command) <= step.Version)];
     }
 
     /// <summary>Gives the commands times, and versions that rise evenly from the first to the last.</summary>
-    public IEnumerable<Step> Timed(IReadOnlyList<DrawnOperation> commands, int firstVersion, int lastVersion, LogTime? after = null)
+    public IEnumerable<ScriptStep> Timed(IReadOnlyList<DrawnOperation> commands, int firstVersion, int lastVersion, LogTime? after = null)
     {
         SeededRandom random = SeededRandom.For(Seed, 31);
         ulong time = after?.UnixMilliseconds ?? FirstTimeMs;
@@ -62,7 +63,7 @@ internal sealed record Script(ImmutableArray<DrawnOperation> Commands, Immutable
 
             // The last version is the one that will be deployed, so it gets half of the commands or more.
             long raises = 2L * index * (lastVersion - firstVersion) / commands.Count;
-            yield return new Step(commands[index], new LogTime(time), (int)Math.Min(lastVersion, firstVersion + raises));
+            yield return new ScriptStep(commands[index], new LogTime(time), (int)Math.Min(lastVersion, firstVersion + raises));
         }
     }
 }

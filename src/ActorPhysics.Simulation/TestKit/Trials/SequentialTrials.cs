@@ -9,7 +9,7 @@ namespace ActorPhysics.Simulation.TestKit.Trials;
 /// <summary>
 /// The trials of every machine. Each does one more thing to an instance than to its reference, so a difference names its cause. A trial relies on those before it.
 /// </summary>
-internal sealed class SequentialTrials(StateMachineDefinition machine, Script script, ImmutableArray<Step> steps)
+internal sealed class SequentialTrials(StateMachineDefinition machine, Script script, ImmutableArray<ScriptStep> steps)
 {
     private const string QueryAdvice = "Query runs on one replica only, so it must not change the state. Make the change a command.";
     private const string SnapshotAdvice = "Capture must write every field that Apply or Query reads. Look for one that it leaves out or that Restore does not bring back, "
@@ -20,10 +20,12 @@ internal sealed class SequentialTrials(StateMachineDefinition machine, Script sc
     {
         var reference = new BareMachine(machine);
         var replica = new LoneReplica(machine);
-        foreach (Step step in steps)
+        foreach (ScriptStep step in steps)
         {
             ApplyContext context = replica.Prepare(step);
-            Outcome expected = Guard($"Apply threw on {step}", "Report a rejection in the result: an exception halts the replica.", () => reference.Apply(context, step.Payload));
+            TrialOutcome expected =
+                Guard($"Apply threw on {step}", "Report a rejection in the result: an exception halts the replica.",
+                    () => reference.Apply(context, step.Payload));
             RequireSame(replica.Apply(step), expected, "On a second instance with the same commands", step, FailureReport.Contract);
             if (destinations is not null && TestApply.UnknownDestination(expected.Effects, destinations) is { } unknown)
             {
@@ -44,7 +46,7 @@ internal sealed class SequentialTrials(StateMachineDefinition machine, Script sc
         SeededRandom random = SeededRandom.For(script.Seed, 32);
         var reference = new BareMachine(machine);
         var replica = new LoneReplica(machine);
-        foreach (Step step in steps)
+        foreach (ScriptStep step in steps)
         {
             DrawnOperation query = random.Pick(script.Queries);
             if (replica.MistakeOf(query) is { } mistake)
@@ -52,10 +54,10 @@ internal sealed class SequentialTrials(StateMachineDefinition machine, Script sc
                 throw new TrialFailedException($"The query {query.Operation} changes the state. {mistake}");
             }
 
-            Outcome answer = replica.Bare.Ask(query);
+            TrialOutcome answer = replica.Bare.Ask(query);
             RequireSame(replica.Bare.Ask(query), answer, "Asked a second time", query.Operation, $"An answer may depend on the state and the query alone. {QueryAdvice}");
             RequireSameState(replica.Bare, reference, $"The query {query.Operation} changes the state", QueryAdvice);
-            Outcome expected = reference.Apply(replica.Prepare(step), step.Payload);
+            TrialOutcome expected = reference.Apply(replica.Prepare(step), step.Payload);
             RequireSame(replica.Apply(step), expected, "On an instance that has answered queries", step, QueryAdvice);
         }
 
@@ -67,7 +69,7 @@ internal sealed class SequentialTrials(StateMachineDefinition machine, Script sc
         SeededRandom random = SeededRandom.For(script.Seed, 33);
         var reference = new BareMachine(machine);
         var replica = new LoneReplica(machine);
-        foreach (Step step in steps)
+        foreach (ScriptStep step in steps)
         {
             if (!random.OneIn(6))
             {
@@ -91,9 +93,9 @@ internal sealed class SequentialTrials(StateMachineDefinition machine, Script sc
 
         RequireSameState(replica.Bare, reference, "An instance that restarted from snapshots comes to another state than one that did not", SnapshotAdvice);
 
-        void Apply(Step step)
+        void Apply(ScriptStep step)
         {
-            Outcome expected = reference.Apply(replica.Prepare(step), step.Payload);
+            TrialOutcome expected = reference.Apply(replica.Prepare(step), step.Payload);
             RequireSame(replica.Apply(step), expected, "After a restart from a snapshot", step, SnapshotAdvice);
         }
     }

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Serialization;
+using ActorPhysics.Nodes.Replicas.StateMachines;
+using ActorPhysics.Serialization.Snapshots;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
 using static ActorPhysics.Simulation.TestKit.Trials.TrialFailedException;
@@ -9,14 +10,14 @@ using static ActorPhysics.Simulation.TestKit.Trials.TrialFailedException;
 namespace ActorPhysics.Simulation.TestKit.Trials;
 
 /// <summary>Splits and merges a space between the commands. Its shards must behave as the reference, which is never split.</summary>
-internal sealed class SplitTrial(StateMachineDefinition machine, Script script, ImmutableArray<Step> steps, ShardingKind kind)
+internal sealed class SplitTrial(StateMachineDefinition machine, Script script, ImmutableArray<ScriptStep> steps, ShardingKind kind)
 {
     private const int MostShards = 3;
 
     private readonly SeededRandom _random = SeededRandom.For(script.Seed, 35 + (ulong)kind);
     private readonly TrialSpace _space = new(kind);
     private readonly BareMachine _reference = new(machine);
-    private readonly List<(Step Step, KeyPoint Point)> _applied = [];
+    private readonly List<(ScriptStep Step, KeyPoint Point)> _applied = [];
 
     // In the order of their ranges.
     private readonly List<LoneReplica> _shards = [];
@@ -25,7 +26,7 @@ internal sealed class SplitTrial(StateMachineDefinition machine, Script script, 
     public void Run()
     {
         _shards.Add(_space.NewShard(machine, KeyRange.All));
-        foreach (Step step in steps)
+        foreach (ScriptStep step in steps)
         {
             if (_space.PointOf(_shards[0], step.Command) is not { } point)
             {
@@ -33,7 +34,7 @@ internal sealed class SplitTrial(StateMachineDefinition machine, Script script, 
             }
 
             LoneReplica owner = OwnerOf(point);
-            Outcome expected = _reference.Apply(owner.Prepare(step), step.Payload);
+            TrialOutcome expected = _reference.Apply(owner.Prepare(step), step.Payload);
             RequireSame(Guard($"{_when}, {step} halts the replica", TrialSpace.Advice, () => owner.Apply(step)), expected, _when, step, TrialSpace.Advice);
             _applied.Add((step, point));
             if (_random.OneIn(12))
@@ -121,14 +122,15 @@ internal sealed class SplitTrial(StateMachineDefinition machine, Script script, 
             Require(query.Operation, each => each.Ask(query));
         }
 
-        foreach ((Step step, _) in _applied.AsEnumerable().Reverse().Where(each => !shard.Owned.Contains(each.Point)).DistinctBy(each => each.Point))
+        foreach ((ScriptStep step, _) in _applied.AsEnumerable().Reverse()
+            .Where(each => !shard.Owned.Contains(each.Point)).DistinctBy(each => each.Point))
         {
             Require(step, each => each.Apply(new ApplyContext(shard.State.Applied, default, _applied[^1].Step.Time) { MachineVersion = _applied[^1].Step.Version }, step.Payload));
         }
 
-        void Require(object operation, Func<BareMachine, Outcome> run)
+        void Require(object operation, Func<BareMachine, TrialOutcome> run)
         {
-            (Outcome actual, Outcome ofEmpty, Outcome ofFresh) = (run(copy), run(emptied), run(fresh));
+            (TrialOutcome actual, TrialOutcome ofEmpty, TrialOutcome ofFresh) = (run(copy), run(emptied), run(fresh));
             if (!actual.IsSameAs(ofEmpty) && !actual.IsSameAs(ofFresh))
             {
                 throw Differs(actual, ofEmpty, $"{_when}, the shard of {shard.Owned} holds state of a key that it does not own. There", operation, TrialSpace.Advice);

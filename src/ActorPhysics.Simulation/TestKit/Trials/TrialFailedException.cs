@@ -3,7 +3,7 @@ namespace ActorPhysics.Simulation.TestKit.Trials;
 /// <summary>A trial saw the machine break its contract.</summary>
 internal sealed class TrialFailedException(string message, Exception? cause = null) : Exception(message, cause)
 {
-    public static void RequireSame(Outcome actual, Outcome expected, string when, object operation, string advice)
+    public static void RequireSame(TrialOutcome actual, TrialOutcome expected, string when, object operation, string advice)
     {
         if (!actual.IsSameAs(expected))
         {
@@ -11,7 +11,7 @@ internal sealed class TrialFailedException(string message, Exception? cause = nu
         }
     }
 
-    public static TrialFailedException Differs(Outcome actual, Outcome expected, string when, object operation, string advice) =>
+    public static TrialFailedException Differs(TrialOutcome actual, TrialOutcome expected, string when, object operation, string advice) =>
         new($"{when}, {operation} gives {actual} instead of {expected}. {advice}");
 
     /// <summary>Runs the user's code, where a node would fall back to something else or halt.</summary>

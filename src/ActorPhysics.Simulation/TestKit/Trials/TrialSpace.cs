@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Ownership;
@@ -48,7 +49,7 @@ internal sealed class TrialSpace(ShardingKind kind)
         HandoffAnswer Log(LoneReplica shard, CommandKind order, byte[] payload)
         {
             string failure = $"The keys {range} of a space with {kind} sharding cannot move, because {(order == CommandKind.TakeIn ? "Absorb" : "Partition or Absorb")} fails";
-            Outcome outcome = shard.Refuse(order, payload) is { } refusal
+            TrialOutcome outcome = shard.Refuse(order, payload) is { } refusal
                 ? throw new TrialFailedException($"{failure}: {refusal.TrimEnd('.')}. {advice}")
                 : Guard(failure, advice, () => shard.Apply(order, payload, time));
             return HandoffAnswer.TryDecode(outcome.Result, out HandoffAnswer? answer) && !answer.IsRefused

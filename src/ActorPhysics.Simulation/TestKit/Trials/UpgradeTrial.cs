@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Machines;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
@@ -37,21 +38,26 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, ReplyNames na
     {
         DrawnOperation[] commands = [.. script.Commands.SelectMany((command, index) => (earlier?.Commands ?? []).Skip(index).Take(1).Append(command))];
         int inForce = _old.State.IsVersioned ? old.Version : 1;
-        Step[] offered = [.. script.Timed(commands[..(commands.Length / 2)], 1, inForce)];
-        Step[] mixed = [.. offered.Select(AdmitDuringUpgrade).OfType<Step>()];
+        ScriptStep[] offered = [.. script.Timed(commands[..(commands.Length / 2)], 1, inForce)];
+        ScriptStep[] mixed = [.. offered.Select(AdmitDuringUpgrade).OfType<ScriptStep>()];
         if (mixed.Length == 0 && offered.Length > 0)
         {
             throw new TrialFailedException("No drawn command runs on the previous class, so the upgrade is not tested. Pass UpgradingFrom a test of that class, with its own Drawing.");
         }
 
         int raised = _replayed.State.IsVersioned ? machine.Version : inForce;
-        Step[] after = [.. script.Timed(commands[offered.Length..], raised, raised, offered.LastOrDefault()?.Time).Where(step => Script.VersionOf(_replayed.State, step.Command) <= raised)];
+        ScriptStep[] after =
+            [.. script.Timed(commands[offered.Length..], raised, raised, offered.LastOrDefault()?.Time)
+                .Where(step => Script.VersionOf(_replayed.State, step.Command) <= raised)];
 
         LoneReplica restarted = Restart();
-        foreach (Step step in mixed)
+        foreach (ScriptStep step in mixed)
         {
-            Outcome then = Guard($"The previous class throws on {step}", "If the command is new, return the new version from IVersioned.VersionOfCommand.", () => _old.Apply(step));
-            Outcome now = ApplyOnBoth(restarted, step);
+            TrialOutcome then =
+                Guard($"The previous class throws on {step}",
+                    "If the command is new, return the new version from IVersioned.VersionOfCommand.", () =>
+                        _old.Apply(step));
+            TrialOutcome now = ApplyOnBoth(restarted, step);
             if (!now.Extends(then, names.Results))
             {
                 throw Differs(now, then, "On the new class, before the version is raised", step, ChangeAdvice);
@@ -69,7 +75,7 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, ReplyNames na
     }
 
     /// <summary>The step as a leader of either class may log it; null if both make it wait.</summary>
-    private Step? AdmitDuringUpgrade(Step step)
+    private ScriptStep? AdmitDuringUpgrade(ScriptStep step)
     {
         int? onOld = Script.VersionOf(_old.State, step.Command);
         int? onNew = Script.VersionOf(_replayed.State, step.Command);
@@ -85,15 +91,16 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, ReplyNames na
             return null;
         }
 
-        Step logged = _random.OneIn(2) ? step with { Command = previous.Reencode(step.Command) } : step;
+        ScriptStep logged = _random.OneIn(2) ? step with { Command = previous.Reencode(step.Command) } : step;
         return _replayed.Refuse(CommandKind.User, logged.Payload) is { } refusal
             ? throw new TrialFailedException($"The new class cannot read {logged}, which the previous one logs: {refusal} Keep decoding and applying a command while any log may hold it.")
             : logged;
     }
 
-    private Outcome ApplyOnBoth(LoneReplica restarted, Step step)
+    private TrialOutcome ApplyOnBoth(LoneReplica restarted, ScriptStep step)
     {
-        Outcome outcome = Guard($"The new class throws on {step}", "It must apply every command that a log may hold.", () => _replayed.Apply(step));
+        TrialOutcome outcome = Guard($"The new class throws on {step}",
+            "It must apply every command that a log may hold.", () => _replayed.Apply(step));
         const string When = "On the new class, restored from the previous class's snapshot";
         RequireSame(Guard($"{When}, {step} halts the replica", ShapeAdvice, () => restarted.Apply(step)), outcome, When, step, ShapeAdvice);
         return outcome;
@@ -118,13 +125,13 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, ReplyNames na
     }
 
     /// <summary>A shard that was upgraded takes over the keys of one that was not.</summary>
-    private void TryHandoff(TrialSpace space, Step[] before, Step[] after)
+    private void TryHandoff(TrialSpace space, ScriptStep[] before, ScriptStep[] after)
     {
         const string When = "After the new class absorbed the keys of the previous one";
         var reference = new BareMachine(machine);
         LoneReplica giver = space.NewShard(old, KeyRange.All);
         LoneReplica taker = space.NewShard(machine, range: null);
-        foreach (Step step in before.Where(step => space.PointOf(giver, step.Command) is not null))
+        foreach (ScriptStep step in before.Where(step => space.PointOf(giver, step.Command) is not null))
         {
             reference.Apply(giver.Prepare(step), step.Payload);
             giver.Apply(step);
@@ -132,9 +139,9 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, ReplyNames na
 
         space.Move(KeyRange.All, giver, taker, giver.State.Time, ShapeAdvice);
         RequireSameAnswers(taker.Bare, reference, script.Queries.Where(query => space.PointOf(taker, query) is not null), When, ShapeAdvice);
-        foreach (Step step in after.Where(step => space.PointOf(taker, step.Command) is not null))
+        foreach (ScriptStep step in after.Where(step => space.PointOf(taker, step.Command) is not null))
         {
-            Outcome expected = reference.Apply(taker.Prepare(step), step.Payload);
+            TrialOutcome expected = reference.Apply(taker.Prepare(step), step.Payload);
             RequireSame(taker.Apply(step), expected, When, step, ShapeAdvice);
         }
     }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Simulation.TestKit.Trials;
@@ -22,7 +23,7 @@ internal static class VersionProbe
 
         DrawnOperation[] commands = [.. script.Commands.Where(command => Script.VersionOf(leader, command) is not null)];
         int needed = commands.Select(command => Script.VersionOf(leader, command)!.Value).Append(1).Max();
-        Step[] steps = [.. script.Timed([.. commands.Take(AppliedCommands)], needed, needed)];
+        ScriptStep[] steps = [.. script.Timed([.. commands.Take(AppliedCommands)], needed, needed)];
         int found = needed;
         (Behaviour last, Behaviour current) = (Observe(machine, steps, needed), Observe(machine, steps, needed + 1));
         for (int version = needed + 1; version <= needed + VersionsAhead; version++)
@@ -51,7 +52,7 @@ internal static class VersionProbe
         fault is SwitchExpressionException or UnreachableException or NotSupportedException
         || (fault is not null && ofNextVersion is not null && !string.Equals(fault.Message, ofNextVersion.Message, StringComparison.Ordinal));
 
-    private static Behaviour Observe(StateMachineDefinition machine, Step[] steps, int version)
+    private static Behaviour Observe(StateMachineDefinition machine, ScriptStep[] steps, int version)
     {
         var instance = new BareMachine(machine);
         try

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Wire.Machines;
+namespace ActorPhysics.Wire.Machines.Upgrade;
 
 /// <summary>
 /// While it lasts, a codec on this thread writes a value that release 0.2.0 wrote, even if it does not come back whole. A transaction's vote depends on the

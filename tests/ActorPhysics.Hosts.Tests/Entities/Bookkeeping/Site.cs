@@ -2,8 +2,8 @@ using System.Text.Json;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosts.Tests.Archive;
+using ActorPhysics.Nodes.Backup.Restore;
 using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using ActorPhysics.Cli.Entities;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.Calls.RepeatedClockTests;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;

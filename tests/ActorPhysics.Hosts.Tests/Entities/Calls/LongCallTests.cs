@@ -5,7 +5,8 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Server;
+using ActorPhysics.Entities.Server.Attempts;
 using ActorPhysics.Hosts.Tests.Entities.Shop;
 using ActorPhysics.Testing;
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
@@ -75,7 +76,7 @@ public sealed class LostHistoryCallTests : IDisposable
 
         Assert.Contains(
             (await cluster.StatusAsync(1)).Groups.Concat((await cluster.StatusAsync(2)).Groups),
-            group => group.MachineVersion == Wire.Machines.EntityVersions.Release07);
+            group => group.MachineVersion == EntityVersions.Release07);
     }
 
     private static void CopyFolder(string source, string target)

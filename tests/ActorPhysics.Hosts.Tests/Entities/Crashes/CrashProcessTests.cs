@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Crashes;
+using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Crashes;

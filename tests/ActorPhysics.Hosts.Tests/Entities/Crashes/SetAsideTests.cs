@@ -52,7 +52,7 @@ public sealed class SetAsideTests
     private static void Prove(CrashGuard guard, WorkKind kind, string name) => guard.Learn(
         from end in Enumerable.Range(1, 4)
         let work = new Work(kind, ByteString.CopyFromUtf8("catalog/spring"), name, (ushort)end)
-        select new Incident((ulong)end, guard.Evidence.Build, work, Evidence.Proof / 2, CrashGuard.NowMs));
+        select new Incident((ulong)end, guard.Evidence.Build, work, CrashRecord.Proof / 2, CrashGuard.NowMs));
 
     private static Task UntilAllHaveAsync(HostCluster cluster, int charges) => Eventually.HoldsAsync(() =>
         Task.FromResult(Enumerable.Range(1, 3).All(node => cluster.EntitiesOf(node).Crashes.Evidence.Proven.Length == charges)));

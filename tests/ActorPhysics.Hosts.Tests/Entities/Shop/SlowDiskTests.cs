@@ -1,15 +1,17 @@
 using System.Collections.Concurrent;
 using System.Text;
-using ActorPhysics.Actors.Replicas.Prefetching;
-using ActorPhysics.Actors.Runtime;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Machines.Stores;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Nodes.Replicas.Prefetching;
+using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 

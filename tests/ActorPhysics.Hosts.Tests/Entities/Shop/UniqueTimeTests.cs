@@ -1,7 +1,7 @@
 using System.Text;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Nodes;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Testing;
 using static ActorPhysics.Hosts.Tests.Entities.EntityMigrationTests;
 

@@ -1,7 +1,7 @@
 using System.Security.Claims;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;

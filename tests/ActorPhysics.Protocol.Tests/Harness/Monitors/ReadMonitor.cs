@@ -9,7 +9,7 @@ internal sealed class ReadMonitor(Cluster cluster) : Monitor(cluster)
 {
     public override void OnRead(SimulatedReplica replica, ClientRequest read)
     {
-        Require(read.Level == ReadLevel.Follower || read.AnsweredAt >= read.AcknowledgedBefore, "ReadFreshness",
+        Require(read.Level == LineReadLevel.Follower || read.AnsweredAt >= read.AcknowledgedBefore, "ReadFreshness",
             $"{replica.Id} answers {read.Level} read {read.Name} at {read.AnsweredAt}; writes through {read.AcknowledgedBefore} were done before it was asked");
     }
 }

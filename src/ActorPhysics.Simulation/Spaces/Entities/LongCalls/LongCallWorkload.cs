@@ -7,7 +7,6 @@ using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
-using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Spaces.Entities.LongCalls;
 

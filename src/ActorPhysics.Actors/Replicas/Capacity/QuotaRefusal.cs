@@ -1,7 +1,0 @@
-namespace ActorPhysics.Actors.Replicas.Capacity;
-
-/// <summary>The words in which every kind of replica refuses growth.</summary>
-internal static class QuotaRefusal
-{
-    public static string Of(string quota) => $"Quota reached: {quota}. Reads and deletes still work.";
-}

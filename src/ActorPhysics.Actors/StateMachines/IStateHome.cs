@@ -1,4 +1,0 @@
-namespace ActorPhysics.Actors.StateMachines;
-
-/// <summary>The place on a node's disk that holds the states of a machine. Only replicas look inside it.</summary>
-internal interface IStateHome;

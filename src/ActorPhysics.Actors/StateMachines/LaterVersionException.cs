@@ -1,4 +1,0 @@
-namespace ActorPhysics.Actors.StateMachines;
-
-/// <summary>The cause of an <see cref="InvalidDataException"/>: a later version of the state machine wrote the snapshot.</summary>
-internal sealed class LaterVersionException(string message) : Exception(message);

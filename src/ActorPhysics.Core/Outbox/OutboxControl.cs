@@ -1,0 +1,69 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Core.Outbox;
+
+/// <summary>An operator's command to the outbox of a group. It is harmless when repeated.</summary>
+internal abstract record OutboxControl;
+
+/// <summary>Pauses or resumes a queue.</summary>
+/// <param name="Queue">Null for all queues, also those that are first used later.</param>
+internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
+{
+    // These limits decide replicated state, so they are part of the protocol.
+    private const int MaxNameLength = 256;
+    private const int MaxNames = 1000;
+
+    /// <summary>Why no group would take it; null if it is sound.</summary>
+    public string? Mistake => Queue switch
+    {
+        { Length: 0 or > MaxNameLength } => $"The name of a queue has 1 to {MaxNameLength} characters.",
+        OwedQueues.Messages => "Messages between entities cannot be paused, because they carry the answers to calls.",
+        _ => null,
+    };
+
+    /// <summary>Why a group with these pauses does not take it; null if it does.</summary>
+    public string? ObjectionIn(PausedQueues paused) =>
+        Mistake ?? (CountNames(ApplyTo(paused)) > Math.Max(MaxNames, CountNames(paused))
+            ? $"A group keeps the names of at most {MaxNames} paused or resumed queues. Pause or resume all of them instead."
+            : null);
+
+    public PausedQueues ApplyTo(PausedQueues paused)
+    {
+        if (Queue is not null)
+        {
+            return paused.With(Queue, IsPaused);
+        }
+
+        return IsPaused ? PausedQueues.All with { Released = paused.Released } : PausedQueues.None;
+    }
+
+    public bool IsInForce(PausedQueues paused) => (Queue, IsPaused) switch
+    {
+        (null, true) => paused.ByDefault && paused.Exceptions.All(name => name == ImportMarks.Hold),
+        (null, false) => paused.IsEmpty,
+        (_, true) => paused.IsPausedByOperator(Queue),
+        (_, false) => !paused.Contains(Queue),
+    };
+
+    private static int CountNames(PausedQueues paused) => Math.Max(paused.Exceptions.Count, paused.Released?.Count ?? 0);
+}
+
+/// <summary>Requeues or drops one page of the dead letters that a filter chooses.</summary>
+/// <param name="After">Null at first, then the <see cref="DeadLetterChange.ContinueAfter"/> of the answer before.</param>
+internal sealed record ChangeDeadLetters(DeadLetterFilter Filter, DeadLetterAction Action, EffectId? After) : OutboxControl;
+
+/// <summary>The numbers are part of the wire format.</summary>
+internal enum DeadLetterAction
+{
+    /// <summary>It leaves out what could take effect twice, or after later work of its order.</summary>
+    Requeue = 0,
+
+    /// <summary>It requeues those too.</summary>
+    ForceRequeue = 1,
+    Drop = 2,
+}
+
+/// <param name="InDoubt">How many were left dead, because they need a forced requeue.</param>
+/// <param name="ContinueAfter">Null if every dead letter was looked at.</param>
+internal readonly record struct DeadLetterChange(int Changed, int InDoubt, EffectId? ContinueAfter);

@@ -1,0 +1,426 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Client;
+using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Server.Reads;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Server.Execution;
+
+/// <summary>Runs the handlers of consecutive calls off the loop, each on the state that the one before left. The loop reads the results after it has ended.</summary>
+/// <param name="type">Null if this build does not know it.</param>
+/// <param name="machineVersion">Of the shard's machine.</param>
+internal sealed class Batch(
+    EntityRuntime runtime, Activation owner, EntityType? type, ulong version, StoredState stored, List<PendingCall> calls, int machineVersion)
+{
+    // With one outcome of the largest size on top, a commit still fits the smallest default of limits.max-command-bytes.
+    private const int FullBytes = 192 * 1024;
+
+    // Later calls do not hold back the replies to earlier ones for longer.
+    private static readonly TimeSpan FullTime = TimeSpan.FromMilliseconds(20);
+
+    private readonly ByteString _bytesBefore = stored.Bytes;
+    private readonly EntityItems? _items = stored.Items;
+    private volatile Attempt _running = new(calls[0], new Flow(runtime.Services.Flows, owner.Key));
+    private Action? _rest;
+
+    public Activation Owner => owner;
+
+    public PendingCall FirstCall => calls[0];
+
+    public bool HasClients { get; } = calls.Exists(static call => !call.IsDelivery);
+
+    public EntityType? Type => type;
+
+    public Commit Commit { get; } = type?.NewCommit(version) ?? new Commit { ExpectedVersion = version };
+
+    /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls. The size is 0 unless the state has changed.</summary>
+    public List<(CallReply Reply, Exception? Fault, int StateBytes)> Results { get; } = new(calls.Count);
+
+    /// <summary>The state that the outcomes leave.</summary>
+    public StoredState State { get; private set; } = stored;
+
+    /// <summary>Of <see cref="State"/>, once the shard has taken the commit.</summary>
+    public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) && State.Items?.HasEdits != true ? version : Commit.Version;
+
+    public bool HasFailedRead => _items?.HasFailedRead == true;
+
+    public int MachineVersion => machineVersion;
+
+    /// <summary>The unique values that the batch takes. It then has one call.</summary>
+    public UniqueClaim[] Claims { get; private set; } = [];
+
+    /// <summary>Why the first call's unique values could not be checked; null if they could.</summary>
+    public string? ClaimFailure { get; private set; }
+
+    public EntityMarks Marks { get; init; }
+
+    /// <inheritdoc cref="HandlerServices.WaitEnds"/>
+    public WaitEnds? WaitEnds { get; init; }
+
+    /// <summary>That of the shard's receipts, when the calls had none.</summary>
+    public ulong Horizon { get; init; }
+
+    /// <summary>The reply to a delivery that has to wait. It tells the sender until when that has certainly not taken effect.</summary>
+    public CallReply Postpone(string reason) => new() { Kind = ReplyKind.NoRoom, Reason = reason, Time = Horizon };
+
+    /// <summary>What leaves its lane with an outcome; null if nothing does, or if a settlement must follow.</summary>
+    public LaneItem? ItemSettledBy(int place)
+    {
+        PendingCall call = calls[place];
+        bool maySettle = call.Call.Settles is not null && Claims is [];
+        return maySettle && Commit.Outcomes[place].Reply is { } stored && (call.IsEarlyAnswer || call.IsDeliveredBy(stored))
+            ? call.Call.Settles
+            : null;
+    }
+
+    public void Start()
+    {
+        // An entity that does not exist has no version that an erasure would change.
+        if (Marks.AreRead && version == 0)
+        {
+            Commit.ExpectedErasure = Marks.Erasure?.Clock ?? 0;
+        }
+
+        _ = RunAsync();
+    }
+
+    /// <summary>Gives up the running handler. Called on the loop.</summary>
+    /// <returns>Its call; null if no handler was under way.</returns>
+    public PendingCall? Abandon()
+    {
+        Attempt stuck = _running;
+        bool wasUnderWay = stuck.Flow.IsUnderWay;
+        stuck.Call.IsStuck = true;
+        runtime.Services.Flows.Blocked.Abandon(stuck.Flow, stuck.Call.Call.Message, HandlerRun.TimedOut());
+        return wasUnderWay ? stuck.Call : null;
+    }
+
+    private async Task RunAsync()
+    {
+        TimeProvider time = runtime.Services.Time;
+        long began = time.GetTimestamp();
+        int bytes = 0;
+        int patchedBytes = 0;
+        for (bool isFull = false; !isFull;)
+        {
+            if (Results.Count > 0)
+            {
+                _running = new Attempt(calls[Results.Count], new Flow(runtime.Services.Flows, owner.Key));
+            }
+
+            StoredState before = State;
+            ValueTask<(Outcome, Exception?)> run = RunAsync(_running.Call);
+
+            // After an await this may be the loop or a thread of the application's pool, which the next handler must not block.
+            bool hasLeftThread = !run.IsCompleted;
+            (Outcome outcome, Exception? fault) = await run.ConfigureAwait(false);
+            bool hasReadInRun = _running is { Call.Run: not null, Flow.HasUsedClient: true };
+            if (hasReadInRun && Results.Count > 0 && calls[Results.Count - 1].Run == _running.Call.Run)
+            {
+                // Its reads must see what the messages before it have stored, so it runs again after their commit.
+                State = before;
+                break;
+            }
+
+            if (type is not null && UniqueValues.GainedBy(type, before.Bytes, State.Bytes) is [_, ..] gained)
+            {
+                if (Results.Count > 0)
+                {
+                    // It runs again, as the first of the next batch.
+                    State = before;
+                    break;
+                }
+
+                if (calls[0].IsEarlyAnswer)
+                {
+                    ClaimFailure = "a transaction cannot hold a request in its lane, so the answer must be logged first";
+                    break;
+                }
+
+                hasLeftThread = true;
+                if (await ClaimAsync(type, gained).ConfigureAwait(false) is { } refusal)
+                {
+                    (outcome, fault, State) = (new Outcome { Reply = Outcomes.ReplyOf(refusal) }, refusal, before);
+                }
+            }
+
+            outcome.Origin = _running.Call.Origin;
+            Commit.Outcomes.Add(outcome);
+            Results.Add((outcome.Reply, fault, outcome.HasState || outcome.HasPatch ? State.Bytes.Length : 0));
+            bytes += outcome.CalculateSize();
+            patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
+            isFull = Results.Count == calls.Count || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
+                || time.GetElapsedTime(began) >= FullTime || (hasLeftThread && !RunGoesOn());
+            isFull |= _running.Call.Target is not null && !MessageRun.GoesOnAfter(_running.Call, outcome.Reply);
+            isFull = isFull || !MessageRun.MayShareBatch(_running.Call, calls[Results.Count]);
+
+            // The next message most likely reads too, and would run twice.
+            isFull |= hasReadInRun;
+
+            // The next call must see the tombstone, the collections that come back, or the mark of an import.
+            isFull |= outcome is { Erases: true } or { PutBack: not null } or { ImportedAsOf: not 0 };
+
+            // It must also know that an edit may have met a condition.
+            isFull |= _running.Call.Call.Repair is not null && outcome.Timers.Count > 0;
+            if (hasLeftThread && !isFull)
+            {
+                await new HandlerThread(this);
+            }
+        }
+
+        MessageRun.RecordEarlierCalls(calls, Commit.Outcomes);
+        owner.Shard.OnBatchEnded(this);
+    }
+
+    /// <summary>Whether the next call is of the same run as the last one, and may share its commit.</summary>
+    private bool RunGoesOn() =>
+        _running.Call is { Run: { } run, IsStuck: false } && calls[Results.Count].Run == run
+        && Claims is [] && ClaimFailure is null && !HasFailedRead;
+
+    private void GoOnLater(Action rest)
+    {
+        // The threads tell deliveries from clients' calls by the target of their work.
+        _rest = rest;
+        runtime.RunHandlers(GoOn);
+    }
+
+    private void GoOn() => _rest!();
+
+    private async ValueTask<(Outcome, Exception?)> RunAsync(PendingCall call)
+    {
+        // The clock may step back, so the handler gets the very reading that was checked.
+        DateTimeOffset now = runtime.Services.Time.GetUtcNow();
+        if ((ulong)now.ToUnixTimeMilliseconds() is var nowMs && nowMs < call.Call.NotBefore)
+        {
+            return (new Outcome { Reply = new CallReply { Kind = ReplyKind.TooEarly, Time = nowMs } }, null);
+        }
+
+        try
+        {
+            RequireNotStuck(call);
+            if (call.Call.Repair is not null)
+            {
+                return (await RepairAsync(call.Call).ConfigureAwait(false), null);
+            }
+
+            LateMessages.RequireSettled(call.Call, Marks);
+            bool isLate = LateMessages.IsOwn(call.Call, Marks.Erasure) && !LateMessages.CountsAgain(call.Call, Marks);
+            if (isLate && LateMessages.WithoutHandler(call.Call) is { } unhandled)
+            {
+                return (unhandled, null);
+            }
+
+            if (LateMessages.RestartsErasedChild(call.Call, Marks.Erasure))
+            {
+                return (new Outcome { Reply = new CallReply { IsErased = true } }, null);
+            }
+
+            EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
+            if (known.Ignores(call.Call.Message))
+            {
+                LateMessages.RequireNoLostReply(call.Call.Message);
+                return (new Outcome { Reply = new CallReply() }, null);
+            }
+
+            WorkSource source = Marks.SourceOf(call.Origin, nowMs);
+            WaitEnds? ends = Marks.EndsFor(call.Call, WaitEnds);
+            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
+            var handling = new Handling(known, isLate ? new StoredState(ByteString.Empty) : State, services, now);
+            (Outcome outcome, StoredState after) = await HandleAsync(handling).ConfigureAwait(false);
+            if (isLate)
+            {
+                bool outlasts = known.FindHandler(call.Call.Message.Name)?.OutlastsErasure == true;
+                outcome = LateMessages.OnlySendsOf(call.Call, Marks.Erasure, outcome, outlasts);
+                after = State;
+            }
+            else if (Marks is { Erasure: { } erasure, IsPutBack: false })
+            {
+                LateMessages.RequireNoReturn(call.Call, erasure, exists: !State.Bytes.IsEmpty, outcome, nowMs);
+            }
+
+            if (!isLate && State.Bytes.IsEmpty && LateMessages.NeedsEntity(call.Call, Marks, Commit, machineVersion))
+            {
+                LateMessages.KeepDeleted(owner.Key, outcome, after);
+            }
+
+            if (call.IsDelivery)
+            {
+                if (source.MayRepeat)
+                {
+                    await CheckClockAsync(outcome, handling).ConfigureAwait(false);
+                }
+
+                KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
+                Marks.MarkSkippedPeriods(outcome, call.Call.Message, source, known);
+                runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
+            }
+
+            if (Marks.FiringRepeats && call.Origin.TimerToken != 0)
+            {
+                outcome.Missed ??= Periods.MissedBy(call.Call, known, nowMs);
+            }
+
+            outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
+            outcome.FitTo(MachineVersion, State.Bytes);
+            State = after;
+            return (outcome, null);
+        }
+        catch (EarlierWaitException wait)
+        {
+            // The answer is postponed, and has not failed.
+            return (new Outcome { Reply = Postpone(wait.Message) }, null);
+        }
+        catch (Exception fault)
+        {
+            CallReply reply = LateMessages.NoteErasureIn(Outcomes.ReplyOf(fault), call.Call, Marks.Erasure, exists: !State.Bytes.IsEmpty);
+            return (new Outcome { Reply = reply }, fault);
+        }
+    }
+
+    private async ValueTask<Outcome> RepairAsync(EntityCall call)
+    {
+        if (call.Repair.Steering == Steering.Retry)
+        {
+            runtime.Crashes.Pardon(owner.Key);
+        }
+
+        if (call.Repair.Steering != Steering.None)
+        {
+            return new Outcome { Reply = new CallReply(), Steering = call.Repair.Steering };
+        }
+
+        var repair = new StateRepair(runtime.Types, call, Marks, runtime.Services.Time.GetUtcNow());
+        (Outcome outcome, StoredState after) = repair.ApplyTo(State, version);
+        if (call.Repair is { IsDryRun: false, WantsPlan: false })
+        {
+            if (outcome.HasEffect())
+            {
+                runtime.Crashes.Pardon(owner.Key);
+            }
+
+            if (outcome.Deleted && type is not null)
+            {
+                await StepWork.AddToDeletionAsync(outcome, type, type.IdOf(owner.Key), State.Items, runtime.Services).ConfigureAwait(false);
+            }
+
+            State = after;
+            return outcome;
+        }
+
+        if (call.Repair.WantsPlan && outcome.HasState)
+        {
+            try
+            {
+                RepairPlan plan = await RepairPlans.MakeAsync(runtime, this, outcome, withCommit: !call.Repair.IsDryRun).ConfigureAwait(false);
+                return new Outcome { Reply = new CallReply { Json = plan.ToByteString() } };
+            }
+            catch (RequestException fault) when (fault is not EntityException)
+            {
+                ClaimFailure = $"a unique index could not be read: {fault.Message}";
+            }
+        }
+
+        return new Outcome { Reply = outcome.Reply };
+    }
+
+    private async Task<RequestException?> ClaimAsync(EntityType known, GainedValue[] gained)
+    {
+        try
+        {
+            UniqueClaim[] claims = await runtime.Claims.ClaimAsync(known, owner.Key, gained).ConfigureAwait(false);
+            if (Array.Find(claims, claim => claim.Holders.Count > 0) is { } taken)
+            {
+                return UniqueValues.RefusalOf(taken);
+            }
+
+            Claims = claims;
+        }
+        catch (EntityException undecidable)
+        {
+            return undecidable;
+        }
+        catch (Exception fault)
+        {
+            ClaimFailure = $"a unique index could not be read: {fault.Message}";
+        }
+
+        return null;
+    }
+
+    private void RequireNotStuck(PendingCall call)
+    {
+        if (call.IsStuck)
+        {
+            throw HandlerRun.TimedOut();
+        }
+
+        if (runtime.Services.Flows.Blocked.HoldsBack(owner.Key, call.Call.Message))
+        {
+            throw HandlerRun.StillBlocked();
+        }
+    }
+
+    private sealed record Attempt(PendingCall Call, Flow Flow);
+
+    /// <summary>What awaits it goes on where handlers may block.</summary>
+    private readonly struct HandlerThread(Batch batch) : INotifyCompletion
+    {
+        public bool IsCompleted => false;
+
+        public HandlerThread GetAwaiter() => this;
+
+        public void OnCompleted(Action continuation) => batch.GoOnLater(continuation);
+
+        public void GetResult() => batch._rest = null;
+    }
+
+    private ValueTask<(Outcome Outcome, StoredState After)> HandleAsync(Handling handling)
+    {
+        (PendingCall call, Flow flow) = _running;
+        HandlerServices services = handling.Services.Source.MayRepeat
+            ? handling.Services with { Flow = flow, Time = new WatchedClock(runtime.Services.Time, flow) }
+            : handling.Services;
+        return handling.Type.RunAsync(handling.Type.IdOf(owner.Key), handling.State, call.Call.Message, services, now: handling.Now);
+    }
+
+    private async ValueTask CheckClockAsync(Outcome outcome, Handling handling)
+    {
+        Message message = _running.Call.Call.Message;
+        (EntityType known, _, HandlerServices services, _) = handling;
+        if (_running.Flow.HasReadTime)
+        {
+            ClockEffect effect = await ClockDoubts.MarkAsync(outcome, message, services.Source, known, shift => RunShiftedAsync(handling, shift))
+                .ConfigureAwait(false);
+            runtime.Types.ClockWarnings.Check(outcome, known, message.Name, effect, services.Flows.Logger);
+        }
+
+        runtime.Types.ClockWarnings.CheckOtherClocks(outcome, known, message.Name, UnwatchedClocks.MayBeReadBy, services.Flows.Logger);
+    }
+
+    /// <inheritdoc cref="ClockDoubts.ShiftedRun"/>
+    private async ValueTask<Outcome> RunShiftedAsync(Handling handling, TimeSpan shift)
+    {
+        // The run before may have ended on the loop.
+        await new HandlerThread(this);
+        (PendingCall call, Flow before) = _running;
+        _running = new Attempt(call, new Flow(runtime.Services.Flows, owner.Key) { ClockShift = shift, HasUsedClient = before.HasUsedClient });
+        try
+        {
+            RequireNotStuck(call);
+            return (await HandleAsync(handling).ConfigureAwait(false)).Outcome;
+        }
+        catch (Exception) when (!call.IsStuck)
+        {
+            return new Outcome();
+        }
+    }
+
+    /// <summary>What the running call's handler is given.</summary>
+    private readonly record struct Handling(EntityType Type, StoredState State, HandlerServices Services, DateTimeOffset Now);
+}

@@ -1,0 +1,42 @@
+using System.Text;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Nodes.Monitoring;
+
+/// <summary>Reports every attempt that does not deliver its effect, and says which setting has cut one short. Used on the loop.</summary>
+internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failures, DestinationPolicies policies) : IEffectCarrier
+{
+    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => carrier.Carry(delivery, result =>
+    {
+        if (result.Outcome != DeliveryOutcome.Delivered && !IsAnswer(delivery, result) && !IsIntended(delivery, result))
+        {
+            result = TimeLimits.Explain(delivery, result, policies.Of(delivery.Effect.Destination));
+            string caller = delivery is { Request: not null, Effect.Owner: { } owner } ? $" from {Encoding.UTF8.GetString(owner.Bytes)}" : "";
+            string detail = $"attempt {delivery.Attempt} at {delivery.IdempotencyKey}{caller}: {result.ReasonForLog}";
+            failures.Report($"Delivery to '{delivery.Effect.Destination}'", KindOf(result), detail, result.Fault);
+        }
+
+        ended(result);
+    });
+
+    /// <summary>A refusal that an entity waits for, such as a declined card, is the application's business and no failure.</summary>
+    private static bool IsAnswer(EffectDelivery delivery, DeliveryResult result) =>
+        delivery.MaxAnswerBytes > 0 && result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
+
+    /// <summary>The entity has cancelled the call, or the function has thrown to ask for a pause, as one that polls does.</summary>
+    private static bool IsIntended(EffectDelivery delivery, DeliveryResult result) =>
+        delivery.Call is { WasInterrupted: true } || (result.Fault is not null && result.RetryAfter > TimeSpan.Zero);
+
+    private static string KindOf(DeliveryResult result) => result switch
+    {
+        { IsTimeout: true } => "timeout",
+        { Fault: { } fault } => fault.GetType().Name,
+        { Status: { } status } => $"status {status}",
+        { IsInDoubt: true } => "in doubt",
+        { Outcome: DeliveryOutcome.Refused } => "refused",
+        { Outcome: DeliveryOutcome.Fenced } => "fenced",
+        _ => "no success reported",
+    };
+}

@@ -1,7 +1,0 @@
-using ActorPhysics.Core.Coordinates;
-
-namespace ActorPhysics.Wire.ControlPlane;
-
-/// <summary>A serving shard that, by the config group's record, has a member on a certain node.</summary>
-/// <param name="IsOnlyCopy">Whether no other node holds its data.</param>
-internal readonly record struct ExpectedShard(GroupId Group, string Name, bool IsOnlyCopy);
