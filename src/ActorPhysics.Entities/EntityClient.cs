@@ -235,6 +235,11 @@ public sealed class EntityClient
                 await scope.NoteOwnKeyAsync(this, ByteString.Empty, idempotencyKey!, new(Timeout, cancellation))
                     .ConfigureAwait(false);
             }
+            else
+            {
+                // Without a key, a repeat gets a new result.
+                KeyScope.Current?.NoteRead(this);
+            }
 
             var runner = new TransactionRunner<T>(
                 this, body, keyed is null ? null : new TransactionKey(this, keyed), cancellation);

@@ -198,6 +198,8 @@ public sealed class EntityRef
 
         if (_entities.KeyScope is not { } scope)
         {
+            // Without a key, a repeat gets a new reply.
+            KeyScope.Current?.NoteRead(_entities);
             return _entities.Caller.CallAsync(
                 _key, message, new Origin(), _entities.Timeout, cancellation, certificate);
         }

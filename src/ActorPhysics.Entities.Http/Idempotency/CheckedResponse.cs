@@ -6,42 +6,89 @@ using Microsoft.AspNetCore.Http.Features;
 namespace ActorPhysics.Entities.Http.Idempotency;
 
 /// <summary>
-/// The body of a response that is checked when it begins. If it fails the check, nothing of it is sent, so that
-/// another response can take its place.
+/// The body of a response that may need a check when it begins. If it fails the check, nothing of it is sent, so that
+/// another response can take its place. Otherwise every operation goes to the server's own stream or writer.
 /// </summary>
-internal sealed class CheckedResponse : StreamResponseBodyFeature
+internal sealed class CheckedResponse(IHttpResponseBodyFeature original, Func<bool> needsCheck, Func<Task<bool>> check)
+    : IHttpResponseBodyFeature
 {
-    private readonly Gate _gate;
-    private bool _isComplete;
+    private IHttpResponseBodyFeature? _target;
 
-    public CheckedResponse(IHttpResponseBodyFeature original, Func<Task<bool>> check)
-        : base(new Gate(original.Stream, check), original) => _gate = (Gate)Stream;
+    // A writer hands out memory without waiting, so its first bytes may come before the check.
+    private ArrayBufferWriter<byte>? _early;
 
-    public override async Task CompleteAsync()
+    public Stream Stream => field ??= new BodyStream(this);
+
+    public PipeWriter Writer => field ??= new BodyWriter(this);
+
+    private IHttpResponseBodyFeature Target => _target ?? ChooseAsync().AsTask().GetAwaiter().GetResult();
+
+    private IBufferWriter<byte> Buffer => _target is null && (_early is not null || needsCheck())
+        ? _early ??= new ArrayBufferWriter<byte>()
+        : Target.Writer;
+
+    /// <summary>Call it also when the endpoint has ended, since a response may have no body.</summary>
+    public async ValueTask<IHttpResponseBodyFeature> ChooseAsync()
     {
-        _isComplete = true;
-        await base.CompleteAsync().ConfigureAwait(false);
-        if (await _gate.IsOpenAsync().ConfigureAwait(false))
+        if (_target is null)
         {
-            await PriorFeature!.CompleteAsync().ConfigureAwait(false);
+            bool stands = !needsCheck() || await check().ConfigureAwait(false);
+            _target = stands ? original : new StreamResponseBodyFeature(Stream.Null);
+            if (_early is not null)
+            {
+                _target.Writer.Write(_early.WrittenSpan);
+            }
         }
+
+        return _target;
     }
 
-    /// <summary>Call it when the endpoint has ended. It does not start a response that has no body.</summary>
-    public async Task EndAsync()
-    {
-        if (!_isComplete && Writer.UnflushedBytes > 0)
-        {
-            await Writer.FlushAsync(CancellationToken.None).ConfigureAwait(false);
-        }
+    public void DisableBuffering() => original.DisableBuffering();
 
-        await _gate.IsOpenAsync().ConfigureAwait(false);
+    public async Task StartAsync(CancellationToken cancellationToken = default) =>
+        await (await ChooseAsync().ConfigureAwait(false)).StartAsync(cancellationToken).ConfigureAwait(false);
+
+    public async Task SendFileAsync(
+        string path, long offset, long? count, CancellationToken cancellationToken = default) =>
+        await (await ChooseAsync().ConfigureAwait(false)).SendFileAsync(path, offset, count, cancellationToken)
+            .ConfigureAwait(false);
+
+    public async Task CompleteAsync() =>
+        await (await ChooseAsync().ConfigureAwait(false)).CompleteAsync().ConfigureAwait(false);
+
+    private sealed class BodyWriter(CheckedResponse response) : PipeWriter
+    {
+        public override bool CanGetUnflushedBytes => true;
+
+        public override long UnflushedBytes =>
+            response._target?.Writer.UnflushedBytes ?? response._early?.WrittenCount ?? 0;
+
+        public override Memory<byte> GetMemory(int sizeHint = 0) => response.Buffer.GetMemory(sizeHint);
+
+        public override Span<byte> GetSpan(int sizeHint = 0) => response.Buffer.GetSpan(sizeHint);
+
+        public override void Advance(int bytes) => response.Buffer.Advance(bytes);
+
+        public override void CancelPendingFlush() => response._target?.Writer.CancelPendingFlush();
+
+        public override void Complete(Exception? exception = null) => response.Target.Writer.Complete(exception);
+
+        public override async ValueTask CompleteAsync(Exception? exception = null) =>
+            await (await response.ChooseAsync().ConfigureAwait(false)).Writer.CompleteAsync(exception)
+                .ConfigureAwait(false);
+
+        public override async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default) =>
+            await (await response.ChooseAsync().ConfigureAwait(false)).Writer.FlushAsync(cancellationToken)
+                .ConfigureAwait(false);
+
+        public override async ValueTask<FlushResult> WriteAsync(
+            ReadOnlyMemory<byte> source, CancellationToken cancellationToken = default) =>
+            await (await response.ChooseAsync().ConfigureAwait(false)).Writer.WriteAsync(source, cancellationToken)
+                .ConfigureAwait(false);
     }
 
-    private sealed class Gate(Stream body, Func<Task<bool>> check) : Stream
+    private sealed class BodyStream(CheckedResponse response) : Stream
     {
-        private Task<bool>? _isOpen;
-
         public override bool CanRead => false;
 
         public override bool CanSeek => false;
@@ -56,29 +103,22 @@ internal sealed class CheckedResponse : StreamResponseBodyFeature
             set => throw new NotSupportedException();
         }
 
-        private Stream Target => IsOpenAsync().GetAwaiter().GetResult() ? body : Null;
-
-        public Task<bool> IsOpenAsync() => _isOpen ??= check();
-
-        public override void Write(byte[] buffer, int offset, int count) => Target.Write(buffer, offset, count);
+        public override void Write(byte[] buffer, int offset, int count) =>
+            response.Target.Stream.Write(buffer, offset, count);
 
         public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
             WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
         public override async ValueTask WriteAsync(
-            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            await IsOpenAsync().ConfigureAwait(false);
-            await Target.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
-        }
+            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            await (await response.ChooseAsync().ConfigureAwait(false)).Stream.WriteAsync(buffer, cancellationToken)
+                .ConfigureAwait(false);
 
-        public override void Flush() => Target.Flush();
+        public override void Flush() => response.Target.Stream.Flush();
 
-        public override async Task FlushAsync(CancellationToken cancellationToken)
-        {
-            await IsOpenAsync().ConfigureAwait(false);
-            await Target.FlushAsync(cancellationToken).ConfigureAwait(false);
-        }
+        public override async Task FlushAsync(CancellationToken cancellationToken) =>
+            await (await response.ChooseAsync().ConfigureAwait(false)).Stream.FlushAsync(cancellationToken)
+                .ConfigureAwait(false);
 
         public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 

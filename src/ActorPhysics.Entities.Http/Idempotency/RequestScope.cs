@@ -74,7 +74,7 @@ internal sealed class RequestScope : KeyScope
         http.Features.Set(scope);
         try
         {
-            await (scope._isSafe ? next(http) : scope.CheckAnswerAsync(http, next)).ConfigureAwait(false);
+            await scope.CheckAnswerAsync(http, next).ConfigureAwait(false);
         }
         finally
         {
@@ -95,12 +95,13 @@ internal sealed class RequestScope : KeyScope
     {
         RequestException? replacement = null;
         IHttpResponseBodyFeature original = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
-        var response = new CheckedResponse(original, MayStandAsync);
+        var response =
+            new CheckedResponse(original, () => HasRead && IsFinalRefusal(http.Response.StatusCode), MayStandAsync);
         http.Features.Set<IHttpResponseBodyFeature>(response);
         try
         {
             await next(http).ConfigureAwait(false);
-            await response.EndAsync().ConfigureAwait(false);
+            await response.ChooseAsync().ConfigureAwait(false);
         }
         finally
         {
@@ -112,7 +113,7 @@ internal sealed class RequestScope : KeyScope
             http.Response.Clear();
             await Problems.WriteAsync(http, replacement, afterEffects: true).ConfigureAwait(false);
         }
-        else if (http.Response.StatusCode < StatusCodes.Status400BadRequest)
+        else if (HasRead && http.Response.StatusCode < StatusCodes.Status400BadRequest)
         {
             // The check is for the log alone, so the client does not wait for it.
             http.Response.OnCompleted(ReportMissedChangeAsync);
@@ -120,9 +121,12 @@ internal sealed class RequestScope : KeyScope
 
         async Task<bool> MayStandAsync()
         {
+            // A caller who lacks a right may get it, and a GET is repeated in order to get another answer.
+            bool closesKey = !_isSafe && http.Response.StatusCode
+                is not (StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden);
             try
             {
-                if (IsFinalRefusal(http.Response.StatusCode) && await MissesChangeAsync().ConfigureAwait(false))
+                if (await MissesChangeAsync(closesKey).ConfigureAwait(false))
                 {
                     replacement = new EntityException(
                         EntityFailure.KeyReused,

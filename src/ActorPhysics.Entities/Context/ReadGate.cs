@@ -32,7 +32,7 @@ internal sealed class ReadGate
         _entities = entities;
         _type = type;
         _kind = kind;
-        entities.KeyScope?.NoteRead(entities);
+        KeyScope.Current?.NoteRead(entities);
         Flow.Current?.HasUsedClient = true;
     }
 

@@ -19,6 +19,9 @@ internal sealed class ConsumerProgress(ConsumerId id, TimeProvider clock)
     /// <summary>Of a projection whose event is rejected.</summary>
     public ErasureSearch? Search { get; set; }
 
+    /// <summary>Whether it has got on since the failure before the present one.</summary>
+    public bool IsFirstFailure => Volatile.Read(ref _failure) is { Count: 1 };
+
     /// <param name="oldest">The first event after the position.</param>
     public void Begin(FeedOffset position, StoredEvent oldest)
     {

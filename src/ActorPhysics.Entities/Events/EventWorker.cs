@@ -48,7 +48,6 @@ internal sealed partial class EventWorker(
 
         for (TimeSpan pause = ShortestPause; !ending.IsCancellationRequested; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
-            long began = TimeProvider.System.GetTimestamp();
             ConsumerProgress? progress = null;
             try
             {
@@ -59,11 +58,11 @@ internal sealed partial class EventWorker(
             }
             catch (Exception fault)
             {
-                pause = TimeProvider.System.GetElapsedTime(began) > LongestPause ? ShortestPause : pause;
                 if (!ending.IsCancellationRequested)
                 {
                     // It may have failed before it began, as for an unknown type.
                     progress?.Fail(fault);
+                    pause = progress is { IsFirstFailure: true } ? ShortestPause : pause;
                     _lastFault = fault;
                     Failed(_logger, fault, id, pause);
                 }

@@ -57,6 +57,9 @@ internal partial class KeyScope : IDisposable
     /// <summary>Whether a repeat also gets the first replies to the steps that have changed nothing.</summary>
     protected virtual bool KeepsAllReplies => false;
 
+    /// <summary>Whether the run has read anything that a repeat reads anew.</summary>
+    protected bool HasRead => !_readers.IsEmpty;
+
     private byte Kind => KeepsAllReplies ? AutomaticReceipts.OfRequest : AutomaticReceipts.OfWork;
 
     /// <summary>Runs an attempt at a call in its scope, unless the running code is in it already.</summary>
@@ -71,7 +74,7 @@ internal partial class KeyScope : IDisposable
         }
 
         return scope is not null && result.Outcome == DeliveryOutcome.Refused
-            && await scope.MissesChangeAsync().ConfigureAwait(false)
+            && await scope.MissesChangeAsync(closesKey: false).ConfigureAwait(false)
                 ? DeliveryResult.InDoubt(result.Reason)
                 : result;
     }
@@ -98,9 +101,9 @@ internal partial class KeyScope : IDisposable
     public async Task NoteOwnKeyAsync(EntityClient entities, ByteString target, string key, StepLimits limits)
     {
         await PrepareAsync(entities).ConfigureAwait(false);
-        if (!_readers.IsEmpty && await TryFindRunAsync(entities).ConfigureAwait(false) is { } run)
+        if (HasRead && await TryFindRunAsync(entities).ConfigureAwait(false) is var (run, use))
         {
-            await run.NoteOwnKeyAsync(Hash(target.ToBase64(), key), limits).ConfigureAwait(false);
+            await run.NoteOwnKeyAsync(use, Hash(target.ToBase64(), key), limits).ConfigureAwait(false);
         }
     }
 
@@ -112,6 +115,7 @@ internal partial class KeyScope : IDisposable
         Task<T> running;
         if (!KeepsAllReplies)
         {
+            // Its calls that change nothing are made anew.
             NoteRead(entities);
         }
 
@@ -141,7 +145,7 @@ internal partial class KeyScope : IDisposable
     {
         try
         {
-            if (await FindMissedChangeAsync().ConfigureAwait(false) is var (entities, change)
+            if (await FindMissedChangeAsync(closesKey: false).ConfigureAwait(false) is var (entities, change)
                 && entities.Services.Flows.Logger is { } logger)
             {
                 LogMissedChange(logger, Subject, change);
@@ -163,22 +167,25 @@ internal partial class KeyScope : IDisposable
     protected virtual Task PrepareAsync(EntityClient entities) => Task.CompletedTask;
 
     /// <summary>For a run that refuses, perhaps because it has read what another run has changed.</summary>
-    protected async Task<bool> MissesChangeAsync() => await FindMissedChangeAsync().ConfigureAwait(false) is not null;
+    /// <param name="closesKey">Whether the refusal, if it stands, also holds for all other runs.</param>
+    protected async Task<bool> MissesChangeAsync(bool closesKey) =>
+        await FindMissedChangeAsync(closesKey).ConfigureAwait(false) is not null;
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "An earlier run of {Work} {Change}, and the repeat has ended without that step. If the earlier run "
-            + "broke off, its remaining steps are undone. Put the check and all its changes into one transaction")]
+        Message = "An earlier run of {Work} {Change}, and the repeat has ended without that step. That is harmless "
+            + "unless the earlier run broke off before its last step. "
+            + "Put a check and its changes into one transaction")]
     private static partial void LogMissedChange(ILogger logger, string work, string change);
 
-    private async Task<(EntityClient Entities, string Change)?> FindMissedChangeAsync()
+    private async Task<(EntityClient Entities, string Change)?> FindMissedChangeAsync(bool closesKey)
     {
         foreach (var ((_, values), entities) in _readers)
         {
             using RequestValues.Scope entered = RequestValues.Replace(values);
-            if (await TryFindRunAsync(entities).ConfigureAwait(false) is { } run
-                && await run.FindMissedChangeAsync(new(entities.Timeout, CancellationToken.None)).ConfigureAwait(false)
-                    is { } change)
+            var limits = new StepLimits(entities.Timeout, CancellationToken.None);
+            if (await TryFindRunAsync(entities).ConfigureAwait(false) is var (run, use)
+                && await run.FindMissedChangeAsync(closesKey ? use : null, limits).ConfigureAwait(false) is { } change)
             {
                 return (entities, change);
             }
@@ -188,12 +195,13 @@ internal partial class KeyScope : IDisposable
     }
 
     /// <summary>Null if the key or the caller is unfit for automatic keys, so that no run can have made a step.</summary>
-    private async Task<KeyedRun?> TryFindRunAsync(EntityClient entities)
+    private async Task<(KeyedRun Run, KeyUse Use)?> TryFindRunAsync(EntityClient entities)
     {
+        var use = new KeyUse();
         string caller;
         try
         {
-            caller = Identify().Caller;
+            (caller, use.Request, use.Body) = Identify();
         }
         catch (EntityException)
         {
@@ -202,7 +210,7 @@ internal partial class KeyScope : IDisposable
 
         using (await _turns.TakeAsync().ConfigureAwait(false))
         {
-            return await RunOfAsync(entities, Checkpoint, caller).ConfigureAwait(false);
+            return (await RunOfAsync(entities, Checkpoint, caller).ConfigureAwait(false), use);
         }
     }
 

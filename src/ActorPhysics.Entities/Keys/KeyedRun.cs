@@ -23,8 +23,10 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     private readonly Turns _logTurns = new();
     private readonly OwnKeys _ownKeys = new();
 
-    // Only the holder of the log's turn uses this. It has the receipts of the calls that this run has announced.
+    // Only the holder of the log's turn uses these: the receipts of the calls that this run has announced, and the
+    // requests that another run has refused.
     private readonly HashSet<ByteString> _announced = [];
+    private readonly List<KeyUse> _refused = [];
 
     // The lock guards the rest.
     private readonly Lock _gate = new();
@@ -91,6 +93,7 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
                 RequireSameRequest(use, Unrepeated(static _ => true));
                 if (!MayMissChanges())
                 {
+                    RequireOpenKey(use);
                     if (await TryRunAsync(use, transaction).ConfigureAwait(false) is { } done)
                     {
                         return done.Result;
@@ -121,7 +124,7 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
         bool isAnnounced = false;
         try
         {
-            isAnnounced = await TryAnnounceAsync(use, named, limits).ConfigureAwait(false);
+            isAnnounced = await MaySendAsync(use, named, limits).ConfigureAwait(false);
             return isAnnounced ? new AdmittedCall(named.Receipt, () => Free(call, number)) : null;
         }
         finally
@@ -134,12 +137,13 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     }
 
     /// <summary>Lists a step that has a key of its own, so that a repeat which leaves it out can be noticed.</summary>
-    public async Task NoteOwnKeyAsync(ByteString step, StepLimits limits)
+    public async Task NoteOwnKeyAsync(KeyUse use, ByteString step, StepLimits limits)
     {
         _ownKeys.Use(step);
         using Turns.Turn turn = await _logTurns.TakeAsync().ConfigureAwait(false);
         while (!_ownKeys.IsStored(step))
         {
+            RequireOpenKey(use);
             var entry = new KeyUse { OwnKeys = { _ownKeys.Unstored(MaxCallsPerEntry) } };
             if (await _log.TryAppendAsync(entry, limits).ConfigureAwait(false))
             {
@@ -153,29 +157,48 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     }
 
     /// <summary>For a run that ends. The calls of other runs that have not arrived yet are closed.</summary>
+    /// <param name="refused">If no change is missing, the key is closed for this request.</param>
     /// <returns>Null, or what another run has changed and this one has not repeated.</returns>
-    public async Task<string?> FindMissedChangeAsync(StepLimits limits)
+    public async Task<string?> FindMissedChangeAsync(KeyUse? refused, StepLimits limits)
     {
-        using (await _logTurns.TakeAsync().ConfigureAwait(false))
+        using Turns.Turn turn = await _logTurns.TakeAsync().ConfigureAwait(false);
+        while (true)
         {
             await ReadOnAsync(limits).ConfigureAwait(false);
+            await SettleAsync(limits).ConfigureAwait(false);
+            string? change = Unrepeated(static each => each.HasEffect == true) is [var missing, ..] ? missing.Change
+                : _ownKeys.IsAnyLeftOut ? "has made a call or transaction under a key of its own"
+                : null;
+            if (change is not null || refused is null || IsRefused(refused)
+                || await _log.TryAppendAsync(new KeyUse(refused) { ClosesKey = true }, limits).ConfigureAwait(false))
+            {
+                return change;
+            }
         }
-
-        await SettleAsync(limits).ConfigureAwait(false);
-        return Unrepeated(static each => each.HasEffect == true) is [var missing, ..] ? missing.Change
-            : _ownKeys.IsAnyLeftOut ? "has made a call or transaction under a key of its own"
-            : null;
     }
 
     /// <summary>
     /// An endpoint may make a call before it has read the body in one run, and after that in another.
     /// </summary>
+    private static bool IsSameRequest(KeyUse one, KeyUse other) =>
+        one.Request == other.Request && (one.Body == other.Body || one.Body.IsEmpty || other.Body.IsEmpty);
+
     private static void RequireSameRequest(KeyUse use, StoredStep[] steps)
     {
-        if (!Array.TrueForAll(steps, each => each.Use.Request == use.Request
-            && (each.Use.Body == use.Body || each.Use.Body.IsEmpty || use.Body.IsEmpty)))
+        if (!Array.TrueForAll(steps, each => IsSameRequest(each.Use, use)))
         {
             throw new EntityException(EntityFailure.KeyReused, "The Idempotency-Key was used for another request.");
+        }
+    }
+
+    private bool IsRefused(KeyUse use) => _refused.Exists(each => IsSameRequest(each, use));
+
+    /// <summary>A client that has been told "no" must not be charged by a slower copy of its request.</summary>
+    private void RequireOpenKey(KeyUse use)
+    {
+        if (IsRefused(use))
+        {
+            throw new RefusedException("The request with this Idempotency-Key has been refused. Use a new key.");
         }
     }
 
@@ -217,13 +240,8 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
     private async Task<CallReply?> AdmitAsync(
         KeyUse use, KeyedCall call, AnnouncedCall named, StepLimits limits)
     {
-        while (!await TryAnnounceAsync(use, named, limits).ConfigureAwait(false))
+        while (!await MaySendAsync(use, named, limits).ConfigureAwait(false))
         {
-            if (StoredCall(named) is not null && await _log.ReadAsync(named, limits).ConfigureAwait(false) is not null)
-            {
-                return null;
-            }
-
             if (await call.TryReadAsync().ConfigureAwait(false) is { } read)
             {
                 return read;
@@ -234,6 +252,11 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
 
         return null;
     }
+
+    /// <summary>Whether the call may be sent: it is announced and misses no change, or it has its receipt.</summary>
+    private async Task<bool> MaySendAsync(KeyUse use, AnnouncedCall named, StepLimits limits) =>
+        await TryAnnounceAsync(use, named, limits).ConfigureAwait(false)
+        || (StoredCall(named) is not null && await _log.ReadAsync(named, limits).ConfigureAwait(false) is not null);
 
     /// <summary>Returns false if changes of another run may be missing from this one.</summary>
     private async Task<bool> TryAnnounceAsync(KeyUse use, AnnouncedCall named, StepLimits limits)
@@ -253,6 +276,7 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
                 return true;
             }
 
+            RequireOpenKey(use);
             await AnnounceAsync(use, limits).ConfigureAwait(false);
         }
 
@@ -292,6 +316,12 @@ internal sealed class KeyedRun(EntityCaller caller, string name)
             if (step.Use.OwnKeys.Count > 0)
             {
                 _ownKeys.NoteStored(step.Use.OwnKeys);
+                continue;
+            }
+
+            if (step.Use.ClosesKey)
+            {
+                _refused.Add(step.Use);
                 continue;
             }
 

@@ -170,6 +170,9 @@ public sealed class RequestKeyTests
     [InlineData("transaction")]
     [InlineData("throw")]
     [InlineData("no body")]
+    [InlineData("unkeyed read")]
+    [InlineData("complete")]
+    [InlineData("GET")]
     [InlineData("context")]
     [InlineData("own key")]
     [InlineData("own transaction")]
@@ -177,12 +180,19 @@ public sealed class RequestKeyTests
     {
         await using WebService service = await StartAsync(true, async (EntityClient entities, HttpContext http) =>
         {
-            if (await entities.CentsAsync("a") < 10)
+            if (await (way == "unkeyed read" ? entities.WithoutAutomaticKeys() : entities).CentsAsync("a") < 10)
             {
+                if (way == "complete")
+                {
+                    await Results.Conflict("No money.").ExecuteAsync(http);
+                    await http.Response.CompleteAsync();
+                }
+
                 return way switch
                 {
                     "throw" => throw new RefusedException("No money."),
                     "no body" => Results.Conflict(),
+                    "complete" => Results.Empty,
                     _ => Results.Conflict("No money."),
                 };
             }
@@ -191,17 +201,18 @@ public sealed class RequestKeyTests
             {
                 "transaction" => entities.MoveAsync("a", "b", 10),
                 "context" => entities.Get<Purse>("a").AskAsync(new Add(-10), http),
-                "own key" => entities.Get<Purse>("a").AskAsync(new Add(-10), "mine"),
-                "own transaction" =>
-                    entities.TransactAsync(http, "pay", each => each.Get<Purse>("a").AskAsync(new Add(-10))),
+                "own key" => entities.Get<Purse>("a").AskAsync(new Add(-10), "mine", http.RequestAborted),
+                "own transaction" => entities.TransactAsync(
+                    http, "pay", each => each.Get<Purse>("a").AskAsync(new Add(-10), http)),
                 _ => entities.AddAsync("a", -10),
             }));
         });
         await service.Entities.AddAsync("a", 10);
 
-        Assert.StartsWith("200", await PostAsync(service, "k"), StringComparison.Ordinal);
+        string method = way == "GET" ? way : "POST";
+        Assert.StartsWith("200", await PostAsync(service, "k", method: method), StringComparison.Ordinal);
 
-        string repeat = await PostAsync(service, "k");
+        string repeat = await PostAsync(service, "k", method: method);
         Assert.Matches("^422 .*has taken effect.*\"mayHaveTakenEffect\":true", repeat);
         Assert.DoesNotContain("No money", repeat, StringComparison.Ordinal);
         Assert.Matches(way == "no body" ? "^409 .*Conflict" : "^409 .*No money", await PostAsync(service, "other"));
@@ -215,7 +226,7 @@ public sealed class RequestKeyTests
         await using WebService service = await StartAsync(true, async (EntityClient entities, HttpContext http) =>
         {
             http.Response.StatusCode = 400 + (int)await entities.CentsAsync("a");
-            await http.Response.Body.WriteAsync("no"u8.ToArray());
+            await http.Response.Body.WriteAsync("no"u8.ToArray(), http.RequestAborted);
             await (completes ? http.Response.CompleteAsync() : Task.CompletedTask);
         });
 
@@ -223,10 +234,60 @@ public sealed class RequestKeyTests
     }
 
     [Fact]
+    public async Task Bytes_keep_their_order_between_the_writer_and_the_stream_of_a_response()
+    {
+        await using WebService service = await StartAsync(true, async (HttpResponse response) =>
+        {
+            response.BodyWriter.Write("a"u8);
+            await response.Body.WriteAsync("b"u8.ToArray(), CancellationToken.None);
+            response.BodyWriter.Write("c"u8);
+            await response.BodyWriter.FlushAsync(CancellationToken.None);
+        });
+
+        Assert.Equal("200 abc", await PostAsync(service, "k"));
+    }
+
+    [Theory]
+    [InlineData("call")]
+    [InlineData("transaction")]
+    [InlineData("context")]
+    public async Task A_request_that_was_refused_takes_no_effect_through_a_slower_copy(string way)
+    {
+        var hasRead = new TaskCompletionSource();
+        var goOn = new TaskCompletionSource();
+        await using WebService service = await StartAsync(true, async (EntityClient entities, HttpContext http) =>
+        {
+            if (await entities.CentsAsync("closed") > 0)
+            {
+                return Results.BadRequest();
+            }
+
+            hasRead.SetResult();
+            await goOn.Task;
+            return Results.Ok(await (way switch
+            {
+                "transaction" => entities.MoveAsync("b", "a", 1),
+                "context" => entities.Get<Purse>("a").AskAsync(new Add(1), http),
+                _ => entities.AddAsync("a", 1),
+            }));
+        });
+        await service.Entities.AddAsync("b", 1);
+        Task<string> slow = PostAsync(service, "k");
+        await hasRead.Task;
+        await service.Entities.AddAsync("closed", 1);
+
+        Assert.StartsWith("400", await PostAsync(service, "k"), StringComparison.Ordinal);
+        goOn.SetResult();
+
+        Assert.Matches("^409 .*has been refused", await slow);
+        Assert.Equal(0, await service.Entities.CentsAsync("a"));
+    }
+
+    [Fact]
     public async Task Many_messages_under_one_key_count_once_and_keep_their_order()
     {
         await using WebService service = await StartAsync(true, (ActorRegistry actors) => Task.WhenAll(
-            Enumerable.Range(0, 400).Select(count => actors.Get<Purse>()
+            Enumerable.Range(0, 400).Select(count => PursesOf(actors)
                 .Ask<long>(new ShardingEnvelope("a", new Add(1 + (count % 2))), Eventually.Patience))));
         string sums = string.Join(',', Enumerable.Range(1, 400).Select(count => count + (count / 2)));
 
@@ -263,9 +324,9 @@ public sealed class RequestKeyTests
     {
         await using WebService service = await StartAsync(true, (ActorRegistry actors) =>
         {
-            actors.Get<Purse>().Tell(new ShardingEnvelope("a", new Add(1)));
-            actors.Get<Purse>().Tell(new ShardingEnvelope("a", new Add(1)));
-            return actors.Get<Purse>().Ask<long>(new ShardingEnvelope("a", new Add(10)), Eventually.Patience);
+            PursesOf(actors).Tell(new ShardingEnvelope("a", new Add(1)));
+            PursesOf(actors).Tell(new ShardingEnvelope("a", new Add(1)));
+            return PursesOf(actors).Ask<long>(new ShardingEnvelope("a", new Add(10)), Eventually.Patience);
         });
 
         Assert.Equal("200 12", await PostAsync(service, "k"));
@@ -278,7 +339,7 @@ public sealed class RequestKeyTests
     {
         await using WebService service = await WebService.StartAsync(
             physics => physics.AddEntity<Purse>("purse"), services: services => services.UseTenantValue("shop"));
-        IActorRef purses = service.Services.GetRequiredService<ActorRegistry>().Get<Purse>();
+        IActorRef purses = PursesOf(service.Services.GetRequiredService<ActorRegistry>());
 
         Task<long>[] asks = [.. Enumerable.Range(0, 90).Select(count =>
         {
@@ -429,6 +490,8 @@ public sealed class RequestKeyTests
         Assert.StartsWith("422", await PostAsync(service, "k"), StringComparison.Ordinal);
         Assert.Equal("200 1", await PostAsync(service, "new"));
     }
+
+    private static IActorRef PursesOf(ActorRegistry actors) => actors.Get<Purse>();
 
     private static Task<WebService> StartAsync(bool usesMiddleware, Delegate endpoint) => WebService.StartAsync(
         physics => physics.AddEntity<Purse>("purse"),

@@ -201,10 +201,12 @@ public sealed class WorkKeyTests
                 async (_, attempt) =>
                 {
                     EntityRef purse = attempt.Entities.Get<Purse>("a");
-                    long cents = await (way == "call" ? purse.AskAsync(new Peek()) : attempt.Entities.CentsAsync("a"));
+                    long cents = await (way == "call"
+                        ? purse.AskAsync(new Peek(), cancellation: attempt.Cancellation)
+                        : attempt.Entities.CentsAsync("a"));
                     if (cents >= 10)
                     {
-                        await purse.AskAsync(new Add(-10), way == "own key" ? "mine" : null);
+                        await purse.AskAsync(new Add(-10), way == "own key" ? "mine" : null, attempt.Cancellation);
                     }
 
                     FailBefore(2, attempt.Number);
@@ -249,6 +251,26 @@ public sealed class WorkKeyTests
 
             FailBefore(2, Interlocked.Increment(ref runs));
         }
+    }
+
+    [Fact]
+    public async Task The_pause_of_a_consumer_does_not_grow_with_the_failures_of_different_events()
+    {
+        using var warnings = new Warnings();
+        int runs = 0;
+        await using WebService service = await WebService.StartAsync(
+            physics => physics.AddEntity<Purse>("purse"),
+            services: services => warnings.AddTo(services).AddEventConsumer<Announced>(
+                "purse", "one",
+                (_, _, _) => Interlocked.Increment(ref runs) % 2 == 1 ? throw new IOException() : Task.CompletedTask));
+
+        for (int count = 0; count < 3; count++)
+        {
+            await service.Entities.Get<Purse>("x").AskAsync(new Announce());
+        }
+
+        await Eventually.HoldsAsync(() => Task.FromResult(Volatile.Read(ref runs) == 6), () => $"{runs} runs");
+        Assert.Equal(3, warnings.With("00:00:00.25").Length);
     }
 
     private static void FailBefore(int last, int attempt)
