@@ -7,7 +7,7 @@ public sealed class OwedWorkException : Exception
 {
     internal OwedWorkException(IReadOnlyList<WorkFailure> failures)
         : base(
-            $"Owed work has failed. If the test expects that, pass allowFailures: true.{Listing.Of(failures)}",
+            $"Owed work has failed. If the test expects that, pass allowFailures: true.{ShortList.Of(failures)}",
             failures.Select(failure => failure.Exception).FirstOrDefault(fault => fault is not null)) => Failures = failures;
 
     /// <summary>Oldest first.</summary>

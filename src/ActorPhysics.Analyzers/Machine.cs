@@ -16,7 +16,7 @@ internal sealed class Machine
             .SelectMany(each => each.GetMembers().OfType<IMethodSymbol>())
             .Where(method => method is { MethodKind: MethodKind.Ordinary, IsOverride: false });
         Calls = [.. contract.Select(type.Implementation).Distinct<IMethodSymbol>(SymbolEqualityComparer.Default)
-            .SelectMany(method => code.BodiesOf(method).Select(body => new Trace(method, [new Frame(body, Value.Machine)], Flow)))];
+            .SelectMany(method => code.BodiesOf(method).Select(body => new Trace(method, [new CallFrame(body, CodeValue.Machine)], Flow)))];
         Uses = new Uses(code, Calls);
         Logging = new Logging(code, Uses);
         State = new StateFields(this);

@@ -29,7 +29,7 @@ public sealed class MachineAnalyzer : DiagnosticAnalyzer
                 var machine = new Machine(type, code);
                 new DeterminismCheck(machine, statics, findings).Run();
                 new StateCheck(machine, findings).Run();
-                new ForkCheck(machine, findings).Run();
+                new ForkAnalysis(machine, findings).Run();
             });
         }
 

@@ -29,7 +29,8 @@ internal sealed class OwedWorkWait(InMemoryNode node, IServiceProvider services,
         {
             IReadOnlyList<WorkFailure> failures = node.TakeFailures();
             throw new TimeoutException(
-                $"Work is still owed after {timeout}:{Listing.Of(_owed)}{(failures.Count == 0 ? "" : $"\nThis has failed:{Listing.Of(failures)}")}");
+                $"Work is still owed after {timeout}:{ShortList.Of(_owed)}"
+                + (failures.Count == 0 ? "" : $"\nThis has failed:{ShortList.Of(failures)}"));
         }
     }
 

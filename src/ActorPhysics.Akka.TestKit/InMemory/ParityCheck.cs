@@ -28,7 +28,7 @@ internal sealed partial class ParityCheck(IServiceProvider services, PhysicsSetu
             return;
         }
 
-        string report = $"What works in this test host may fail on a node:{Listing.Of(differences)}";
+        string report = $"What works in this test host may fail on a node:{ShortList.Of(differences)}";
         if (services.GetService<Required>() is not null)
         {
             throw new PhysicsConfigurationException(report);

@@ -23,12 +23,12 @@ internal sealed class AkkaOptionsReader
 
     private readonly HashSet<string> _substituted = new(StringComparer.Ordinal);
     private readonly HoconObject _reference;
-    private readonly Findings _findings;
+    private readonly SettingFindings _findings;
 
     public AkkaOptionsReader()
     {
         _reference = OptionsReader.Section(TreeOf(PhysicsSettings.SharedReference));
-        _findings = new Findings(_reference);
+        _findings = new SettingFindings(_reference);
     }
 
     /// <exception cref="ConfigurationException">The settings have mistakes: all of them are listed.</exception>

@@ -18,7 +18,7 @@ internal sealed class DeterminismCheck(Machine machine, MutableStatics statics, 
         foreach (Trace trace in traces)
         {
             string caller = trace.Method is null ? $"The initial state of {machine.Type.Name}" : $"{machine.Type.Name}.{trace.Name}";
-            foreach (Step step in trace.Steps.Where(step => !step.Frame.BuildsMachine && seen.Add(step.Operation)))
+            foreach (TracedStep step in trace.Steps.Where(step => !step.Frame.BuildsMachine && seen.Add(step.Operation)))
             {
                 if (Judge(step, order, writes) is ({ } rule, { } details) && !logging.IsOnlyLogged(step.Operation))
                 {
@@ -28,7 +28,7 @@ internal sealed class DeterminismCheck(Machine machine, MutableStatics statics, 
         }
     }
 
-    private (DiagnosticDescriptor Rule, string[] Details)? Judge(Step step, HashOrder order, Write[] writes)
+    private (DiagnosticDescriptor Rule, string[] Details)? Judge(TracedStep step, HashOrder order, Write[] writes)
     {
         IOperation operation = step.Operation;
         if (ImpureMembers.RuleFor(operation) is { } rule)
@@ -70,7 +70,7 @@ internal sealed class DeterminismCheck(Machine machine, MutableStatics statics, 
             _ => false,
         };
 
-        return new Trace(null, all.Where(Concerns).Select(part => new Frame(part, Value.Machine)), machine.Flow);
+        return new Trace(null, all.Where(Concerns).Select(part => new CallFrame(part, CodeValue.Machine)), machine.Flow);
     }
 
     private static string NameOf(IOperation operation) => operation.Member() is { } member

@@ -62,7 +62,9 @@ internal sealed class StateCheck(Machine machine, Findings findings)
 
         IObjectCreationOperation[] snapshots = [.. capture.Steps.Select(step => step.Operation).OfType<IObjectCreationOperation>().Where(each => member.ContainingType.Is(each.Type))];
         return snapshots.Length > 0 && !machine.Code.BodiesOf(member).Any(initializer => initializer.Walk().Any(each => each is IParameterReferenceOperation))
-            && !snapshots.SelectMany(each => each.Arguments).Any(argument => argument.Parameter?.Name == member.Name && argument is { ArgumentKind: ArgumentKind.Explicit, Value.ConstantValue.HasValue: false });
+            && !snapshots.SelectMany(each => each.Arguments)
+            .Any(argument => argument.Parameter?.Name == member.Name
+                && argument is { ArgumentKind: ArgumentKind.Explicit, Value.ConstantValue.HasValue: false });
     }
 
     /// <summary>The fields that were built from the same object, as a view of a store is built from the store.</summary>

@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis.Operations;
 
 namespace ActorPhysics.Analyzers.Code;
 
-internal readonly record struct Step(IOperation Operation, Frame Frame);
+internal readonly record struct TracedStep(IOperation Operation, CallFrame Frame);
 
 /// <summary>A change of a field of the machine or of a static field, or of something that it leads to.</summary>
 /// <param name="IsInPlace">An object was changed, so whoever else refers to it sees the change.</param>
@@ -18,16 +18,16 @@ internal sealed class Trace
     private readonly ValueFlow _flow;
     private readonly ILookup<ISymbol?, IOperation> _references;
 
-    public Trace(IMethodSymbol? method, IEnumerable<Frame> roots, ValueFlow flow)
+    public Trace(IMethodSymbol? method, IEnumerable<CallFrame> roots, ValueFlow flow)
     {
         (Method, _flow) = (method, flow);
-        Dictionary<IOperation, List<Frame>> seen = [];
-        var pending = new Queue<Frame>(roots);
+        Dictionary<IOperation, List<CallFrame>> seen = [];
+        var pending = new Queue<CallFrame>(roots);
         while (pending.Count > 0)
         {
             flow.Code.Cancellation.ThrowIfCancellationRequested();
-            Frame frame = pending.Dequeue();
-            if (!seen.TryGetValue(frame.Body, out List<Frame>? earlier))
+            CallFrame frame = pending.Dequeue();
+            if (!seen.TryGetValue(frame.Body, out List<CallFrame>? earlier))
             {
                 seen[frame.Body] = earlier = [];
             }
@@ -47,7 +47,7 @@ internal sealed class Trace
     /// <summary>The method's name without that of an interface.</summary>
     public string Name => Method?.Name.Split('.').Last() ?? "";
 
-    public List<Step> Steps { get; } = [];
+    public List<TracedStep> Steps { get; } = [];
 
     public List<Write> Writes { get; } = [];
 
@@ -60,14 +60,14 @@ internal sealed class Trace
     /// <summary>The references to a field, of any instance.</summary>
     public IEnumerable<IOperation> ReferencesTo(ISymbol field) => _references[field.OriginalDefinition];
 
-    private void Follow(Frame frame, Queue<Frame> pending)
+    private void Follow(CallFrame frame, Queue<CallFrame> pending)
     {
         foreach (IOperation operation in frame.Body.Walk())
         {
-            Steps.Add(new Step(operation, frame));
+            Steps.Add(new TracedStep(operation, frame));
             Writes.AddRange(Mutations.Of(operation).Select(mutation => Resolve(mutation, operation, frame)).OfType<Write>());
-            Frame[] callees = [.. _flow.CalleesOf(operation, frame)];
-            foreach (Frame callee in callees)
+            CallFrame[] callees = [.. _flow.CalleesOf(operation, frame)];
+            foreach (CallFrame callee in callees)
             {
                 Calls.Add((operation, callee.Body));
                 pending.Enqueue(callee);
@@ -78,7 +78,7 @@ internal sealed class Trace
             {
                 foreach (IOperation initializer in InitializersOf(shared))
                 {
-                    pending.Enqueue(new Frame(initializer, default) { BuildsMachine = frame.BuildsMachine });
+                    pending.Enqueue(new CallFrame(initializer, default) { BuildsMachine = frame.BuildsMachine });
                 }
             }
         }
@@ -87,7 +87,7 @@ internal sealed class Trace
     private IEnumerable<IOperation> InitializersOf(ISymbol shared) => _flow.Code.BodiesOf(shared).Concat(shared.ContainingType.StaticConstructors
         .SelectMany(_flow.Code.BodiesOf).SelectMany(body => body.Walk()).OfType<ISimpleAssignmentOperation>().Where(assignment => shared.Is(assignment.Target.Member())));
 
-    private bool HandsOverMachine(IOperation operation, Frame frame, bool isFollowed) => operation switch
+    private bool HandsOverMachine(IOperation operation, CallFrame frame, bool isFollowed) => operation switch
     {
         IInvocationOperation { TargetMethod.Name: "GetType" or "ThrowIf" } => false,
         IInvocationOperation call => !isFollowed && call.Arguments.Select(each => each.Value).Append(call.Instance).Any(each => _flow.ValueOf(each, frame).IsMachine),
@@ -96,7 +96,7 @@ internal sealed class Trace
         _ => false,
     };
 
-    private Write? Resolve(Mutation mutation, IOperation site, Frame frame)
+    private Write? Resolve(Mutation mutation, IOperation site, CallFrame frame)
     {
         if (mutation.IsInPlace)
         {
@@ -118,7 +118,7 @@ internal sealed class Trace
             return null;
         }
 
-        Value owner = storage is { IsStatic: true } ? default : _flow.OwnerOf(target, frame);
+        CodeValue owner = storage is { IsStatic: true } ? default : _flow.OwnerOf(target, frame);
         if (storage is not null && (storage.IsStatic || owner.IsMachine))
         {
             return new Write(storage, site, IsInPlace: false, IsNested: false);
@@ -132,6 +132,6 @@ internal sealed class Trace
         };
     }
 
-    private static Write? InPlace(Value changed, IOperation site) =>
+    private static Write? InPlace(CodeValue changed, IOperation site) =>
         changed is { Field: { } field, IsCopy: false } ? new Write(field, site, IsInPlace: true, changed.IsNested) : null;
 }

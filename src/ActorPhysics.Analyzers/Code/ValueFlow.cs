@@ -14,7 +14,7 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
 
     public SourceCode Code => code;
 
-    public Value ValueOf(IOperation? operation, Frame frame)
+    public CodeValue ValueOf(IOperation? operation, CallFrame frame)
     {
         _steps = _depth == 0 ? 0 : _steps + 1;
         if (operation is null || _steps > MostSteps || operation.Type is { SpecialType: not SpecialType.None, IsSealed: true })
@@ -23,13 +23,13 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
         }
 
         _depth++;
-        Value value = Evaluate(operation.Unconverted(), frame);
+        CodeValue value = Evaluate(operation.Unconverted(), frame);
         _depth--;
         return value;
     }
 
     /// <summary>The bodies that an operation runs directly.</summary>
-    public IEnumerable<Frame> CalleesOf(IOperation operation, Frame frame) => operation switch
+    public IEnumerable<CallFrame> CalleesOf(IOperation operation, CallFrame frame) => operation switch
     {
         IInvocationOperation { TargetMethod.MethodKind: MethodKind.DelegateInvoke } call => StoredLambdas(call, frame),
         IInvocationOperation call => Call(call.TargetMethod, call.Instance, call.Arguments, frame),
@@ -44,14 +44,17 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
     };
 
     /// <summary>Whether the instance of a member access is the machine, as it is for a captured parameter in the machine's own methods.</summary>
-    public Value OwnerOf(IOperation access, Frame frame) => access is IParameterReferenceOperation ? frame.This : ValueOf(access.Receiver(), frame);
+    public CodeValue OwnerOf(IOperation access, CallFrame frame) =>
+        access is IParameterReferenceOperation ? frame.This : ValueOf(access.Receiver(), frame);
 
-    private Value Evaluate(IOperation operation, Frame frame)
+    private CodeValue Evaluate(IOperation operation, CallFrame frame)
     {
         if (code.StorageOf(operation) is { } storage)
         {
-            Value owner = storage.IsStatic ? default : OwnerOf(operation, frame);
-            return storage.IsStatic || owner.IsMachine ? new Value { Field = storage, Created = CreatedFor(storage) } : storage.IsMarkedNotState() ? default : owner.Part;
+            CodeValue owner = storage.IsStatic ? default : OwnerOf(operation, frame);
+            return storage.IsStatic || owner.IsMachine
+                ? new CodeValue { Field = storage, Created = CreatedFor(storage) } : storage.IsMarkedNotState()
+                ? default : owner.Part;
         }
 
         return operation switch
@@ -71,30 +74,31 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
             ICollectionExpressionOperation list => FirstKnown(list.Elements.OfType<ISpreadOperation>().Select(spread => spread.Operand), frame).Copy,
             IObjectCreationOperation creation when creation.Type?.IsIn("System.Collections") == true =>
                 ValueOf(creation.Arguments.FirstOrDefault(argument => argument.Parameter?.Name is "collection" or "dictionary")?.Value, frame).Copy,
-            IObjectCreationOperation creation => new Value { Created = creation.Type as INamedTypeSymbol },
+            IObjectCreationOperation creation => new CodeValue { Created = creation.Type as INamedTypeSymbol },
             IInvocationOperation or IPropertyReferenceOperation => ResultOf(operation, frame),
             _ => default,
         };
     }
 
     /// <summary>A variable holds a copy of a struct, unless it is a reference or a span.</summary>
-    private static Value Stored(Value value, bool isReference, ITypeSymbol? type) => !isReference && type is { IsValueType: true, IsRefLikeType: false } ? value.Copy : value;
+    private static CodeValue Stored(CodeValue value, bool isReference, ITypeSymbol? type) =>
+        !isReference && type is { IsValueType: true, IsRefLikeType: false } ? value.Copy : value;
 
     private INamedTypeSymbol? CreatedFor(ISymbol storage) => storage is IFieldSymbol { IsReadOnly: true } or IPropertySymbol { IsReadOnly: true }
         ? (code.BodiesOf(storage).OfType<ISymbolInitializerOperation>().FirstOrDefault()?.Value.Unconverted() as IObjectCreationOperation)?.Type as INamedTypeSymbol
         : null;
 
-    private Value FirstKnown(IEnumerable<IOperation?> choices, Frame frame) => Either(choices.Select(choice => ValueOf(choice, frame)));
+    private CodeValue FirstKnown(IEnumerable<IOperation?> choices, CallFrame frame) => Either(choices.Select(choice => ValueOf(choice, frame)));
 
-    private static Value Either(IEnumerable<Value> choices)
+    private static CodeValue Either(IEnumerable<CodeValue> choices)
     {
-        Value[] all = [.. choices];
+        CodeValue[] all = [.. choices];
         return all.Length == 1 ? all[0] : all.Select(value => value with { Created = null }).FirstOrDefault(value => value.IsKnown);
     }
 
-    private Value ResultOf(IOperation call, Frame frame)
+    private CodeValue ResultOf(IOperation call, CallFrame frame)
     {
-        Frame[] callees = [.. CalleesOf(call, frame)];
+        CallFrame[] callees = [.. CalleesOf(call, frame)];
         if (callees.Length > 0)
         {
             return Either(callees.SelectMany(callee => callee.Body.ReturnedValues().Select(result => ValueOf(result, callee))));
@@ -117,9 +121,9 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
     }
 
     /// <summary>What the assignments before a use may have left in a local.</summary>
-    private Value ValueOfLocal(ILocalReferenceOperation use, Frame frame)
+    private CodeValue ValueOfLocal(ILocalReferenceOperation use, CallFrame frame)
     {
-        List<Value> values = [];
+        List<CodeValue> values = [];
         foreach (IOperation earlier in code.ReferencesTo(use.Local, use).Reverse())
         {
             if (earlier.Parent is ISimpleAssignmentOperation assignment && assignment.Target == earlier && assignment.Syntax.Span.End <= use.Syntax.SpanStart)
@@ -137,7 +141,7 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
     }
 
     /// <summary>The value that a declaration or a pattern receives.</summary>
-    private Value InputOf(IOperation? declaration, Frame frame)
+    private CodeValue InputOf(IOperation? declaration, CallFrame frame)
     {
         foreach (IOperation each in declaration.AndAncestors())
         {
@@ -167,9 +171,9 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
         return default;
     }
 
-    private Value ValueOfParameter(IParameterReferenceOperation reference, Frame frame)
+    private CodeValue ValueOfParameter(IParameterReferenceOperation reference, CallFrame frame)
     {
-        if (frame.Arguments.TryGetValue(reference.Parameter.OriginalDefinition, out Value argument))
+        if (frame.Arguments.TryGetValue(reference.Parameter.OriginalDefinition, out CodeValue argument))
         {
             return argument;
         }
@@ -188,7 +192,7 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
         _ => [reference.Property.GetMethod, reference.Property.SetMethod],
     };
 
-    private IEnumerable<Frame> Call(IMethodSymbol? method, IOperation? instance, ImmutableArray<IArgumentOperation> arguments, Frame frame)
+    private IEnumerable<CallFrame> Call(IMethodSymbol? method, IOperation? instance, ImmutableArray<IArgumentOperation> arguments, CallFrame frame)
     {
         if (method is null)
         {
@@ -200,21 +204,23 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
             return Enter(method, frame, arguments, frame);
         }
 
-        Value receiver = ValueOf(instance, frame);
+        CodeValue receiver = ValueOf(instance, frame);
         bool isVirtual = (method.IsAbstract || method.IsVirtual || method.IsOverride) && instance?.Syntax is not Microsoft.CodeAnalysis.CSharp.Syntax.BaseExpressionSyntax;
         INamedTypeSymbol? exact = receiver.IsMachine ? machine : receiver.Created;
         IEnumerable<IMethodSymbol> targets = !isVirtual ? [method] : exact is not null ? [exact.Implementation(method)] : code.OverridesOf(method);
-        return targets.SelectMany(target => Enter(target, new Frame(frame.Body, receiver) { BuildsMachine = frame.BuildsMachine }, arguments, frame));
+        return targets.SelectMany(
+            target => Enter(target, new CallFrame(frame.Body, receiver) { BuildsMachine = frame.BuildsMachine },
+                arguments, frame));
     }
 
-    private IEnumerable<Frame> Enter(IMethodSymbol method, Frame callee, ImmutableArray<IArgumentOperation> arguments, Frame caller)
+    private IEnumerable<CallFrame> Enter(IMethodSymbol method, CallFrame callee, ImmutableArray<IArgumentOperation> arguments, CallFrame caller)
     {
         IReadOnlyList<IOperation> bodies = code.BodiesOf(method);
-        Frame bound = bodies.Count == 0 ? callee : Bind(method, callee, arguments, caller);
+        CallFrame bound = bodies.Count == 0 ? callee : Bind(method, callee, arguments, caller);
         return bodies.Select(body => bound with { Body = body });
     }
 
-    private Frame Bind(IMethodSymbol method, Frame callee, ImmutableArray<IArgumentOperation> arguments, Frame caller)
+    private CallFrame Bind(IMethodSymbol method, CallFrame callee, ImmutableArray<IArgumentOperation> arguments, CallFrame caller)
     {
         ImmutableArray<IParameterSymbol> parameters = (method.OriginalDefinition.PartialImplementationPart ?? method.OriginalDefinition).Parameters;
         foreach (IArgumentOperation argument in arguments)
@@ -228,15 +234,15 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
         return callee;
     }
 
-    private IEnumerable<Frame> Construct(IObjectCreationOperation creation, Frame frame)
+    private IEnumerable<CallFrame> Construct(IObjectCreationOperation creation, CallFrame frame)
     {
         if (creation is not { Constructor: { } constructor, Type: INamedTypeSymbol type } || !code.Declares(type))
         {
             return [];
         }
 
-        var fresh = new Frame(frame.Body, new Value { Created = type }) { BuildsMachine = frame.BuildsMachine || Machine.IsMachine(type) };
-        Frame callee = Bind(constructor, fresh, creation.Arguments, frame);
+        var fresh = new CallFrame(frame.Body, new CodeValue { Created = type }) { BuildsMachine = frame.BuildsMachine || Machine.IsMachine(type) };
+        CallFrame callee = Bind(constructor, fresh, creation.Arguments, frame);
         ISymbol?[] replaced = [.. creation.Initializer?.Initializers.OfType<ISimpleAssignmentOperation>().Select(each => each.Target.Member()) ?? []];
 
         // A constructor that is not written out still calls that of its base class.
@@ -247,10 +253,11 @@ internal sealed class ValueFlow(INamedTypeSymbol machine, SourceCode code)
     }
 
     /// <summary>The lambdas and method groups that the machine's constructors put into a field, such as a table of handlers.</summary>
-    private IEnumerable<Frame> StoredLambdas(IInvocationOperation call, Frame frame) => ValueOf(call.Instance, frame).Field is { IsStatic: false } field
+    private IEnumerable<CallFrame> StoredLambdas(IInvocationOperation call, CallFrame frame) =>
+        ValueOf(call.Instance, frame).Field is { IsStatic: false } field
         ? field.ContainingType.InstanceConstructors.SelectMany(code.BodiesOf).SelectMany(body => body.Walk()).OfType<IExpressionStatementOperation>()
             .Where(statement => statement.Walk().Any(each => field.Is(each.Member())))
             .SelectMany(statement => statement.Walk().OfType<IDelegateCreationOperation>())
-            .Select(created => new Frame(created, Value.Machine))
+            .Select(created => new CallFrame(created, CodeValue.Machine))
         : [];
 }

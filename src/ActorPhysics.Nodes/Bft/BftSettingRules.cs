@@ -9,7 +9,7 @@ namespace ActorPhysics.Nodes.Bft;
 /// <summary>The settings that do not go with the Byzantine failure model, and those that it needs.</summary>
 internal static class BftSettingRules
 {
-    public static void Check(NodeOptions options, Findings findings)
+    public static void Check(NodeOptions options, SettingFindings findings)
     {
         const string Root = NodeOptions.SectionName;
         foreach ((int index, GroupSettings group) in options.Groups.Index().Where(each => each.Item.IsByzantine))

@@ -13,7 +13,7 @@ internal static class ArchiveChecks
     private const string KeyFile = $"{NodeOptions.SectionName}.archive.key-file";
     private const string RestoreTo = $"{NodeOptions.SectionName}.cluster.restore-to";
 
-    public static void Run(NodeOptions options, Findings findings)
+    public static void Run(NodeOptions options, SettingFindings findings)
     {
         if (options.Archive.IsOn && options.Groups.FirstOrDefault(group => group.IsByzantine) is { } group)
         {

@@ -9,7 +9,7 @@ internal static class AuthorityChecks
 {
     private const string Root = NodeOptions.SectionName;
 
-    public static void Run(NodeOptions options, Findings findings)
+    public static void Run(NodeOptions options, SettingFindings findings)
     {
         foreach ((int index, GroupSettings group) in options.Groups.Index())
         {
@@ -46,7 +46,7 @@ internal static class AuthorityChecks
         _ => null,
     };
 
-    private static void Report(Findings findings, string key, string? conflict)
+    private static void Report(SettingFindings findings, string key, string? conflict)
     {
         if (conflict is not null)
         {

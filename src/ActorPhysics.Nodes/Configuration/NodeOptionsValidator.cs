@@ -12,7 +12,7 @@ namespace ActorPhysics.Nodes.Configuration;
 /// <summary>
 /// Checks what single values cannot show: that the parts of a configuration fit together.
 /// </summary>
-internal sealed class NodeOptionsValidator(NodeOptions options, Findings findings)
+internal sealed class NodeOptionsValidator(NodeOptions options, SettingFindings findings)
 {
     // What a frame or a record needs beside the bytes it carries: coordinates, sessions, lengths.
     public const int OverheadBytes = 64 * 1024;

@@ -10,7 +10,7 @@ internal static class PolicyChecks
 {
     public const string Key = $"{NodeOptions.SectionName}.effects.policies";
 
-    public static void Run(IReadOnlyList<DestinationPolicySettings> policies, Findings findings)
+    public static void Run(IReadOnlyList<DestinationPolicySettings> policies, SettingFindings findings)
     {
         for (int i = 0; i < policies.Count; i++)
         {

@@ -8,7 +8,7 @@ namespace ActorPhysics.Nodes.Configuration;
 /// </summary>
 internal static class RawTextChecks
 {
-    public static void Run(NodeOptions options, Findings findings)
+    public static void Run(NodeOptions options, SettingFindings findings)
     {
         Check("node.data-dir", options.Node.DataDir);
         Check("node.zone", options.Node.Zone);

@@ -172,7 +172,7 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
     /// <exception cref="InvalidOperationException">The test is not complete, the machine cannot restore its first state, or nothing ever happened.</exception>
     public SimulationSummary Run()
     {
-        Deployment<TCommand, TResult, TQuery, TAnswer> deployment = Deploy();
+        TestDeployment<TCommand, TResult, TQuery, TAnswer> deployment = Deploy();
         (ulong first, ulong last) = SeedChoice.Of(_setup.FirstSeed, _setup.LastSeed, Environment.GetEnvironmentVariable);
         SimulationSummary summary = SimulationSummary.Nothing;
         for (ulong seed = first; ; seed++)
@@ -204,7 +204,7 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
     public SimulationResult Play(string scenario, TextWriter? log = null)
     {
         var read = SimulationScenario.Parse(scenario);
-        Deployment<TCommand, TResult, TQuery, TAnswer> deployment = Deploy();
+        TestDeployment<TCommand, TResult, TQuery, TAnswer> deployment = Deploy();
         SimulationResult result = deployment.Drawing(workload => log is null ? read.Run(workload) : read.Run(workload, log));
         return read.Expected.Complaint(result.Diagnosis) switch
         {
@@ -221,7 +221,7 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
     public void Record(string path)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        Deployment<TCommand, TResult, TQuery, TAnswer> deployment = Deploy();
+        TestDeployment<TCommand, TResult, TQuery, TAnswer> deployment = Deploy();
         if (deployment.VersionNote is not null)
         {
             throw new InvalidOperationException("A recording holds the machine's version. Call Version(n) with the version that you register.");
@@ -231,7 +231,8 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
         Recording.Write(path, deployment.Workload.Machine, _setup.ReplyNames, script);
     }
 
-    private SimulationResult RunOne(Deployment<TCommand, TResult, TQuery, TAnswer> deployment, SimulationPlan plan, ShrinkBudget? shrinking, TextWriter? log = null)
+    private SimulationResult RunOne(TestDeployment<TCommand, TResult, TQuery, TAnswer> deployment,
+        SimulationPlan plan, ShrinkBudget? shrinking, TextWriter? log = null)
     {
         TrialFailedException? trial = deployment.Try(plan);
         SimulationResult result = deployment.Drawing(workload => log is null ? SimulationRun.Execute(plan, workload) : SimulationRun.Execute(plan, workload, log));
@@ -251,7 +252,8 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
     ])!;
 
     private SimulationFailedException Failed(
-        Deployment<TCommand, TResult, TQuery, TAnswer> deployment, SimulationResult result, Diagnosis? diagnosis, ShrunkFailure? shrunk, TrialFailedException? trial = null)
+        TestDeployment<TCommand, TResult, TQuery, TAnswer> deployment, SimulationResult result, Diagnosis? diagnosis,
+            ShrunkFailure? shrunk, TrialFailedException? trial = null)
     {
         string[] rules = [.. _setup.Rules.Select(rule => rule.Name)];
         string message = FailureReport.Write(_setup.Name, result.Plan.Seed, diagnosis, rules, shrunk, new[] { trial?.Message, deployment.VersionNote }.OfType<string>());
@@ -261,7 +263,7 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
 
     private SimulationPlan PlanOf(ulong seed) => _setup.Change(Swarm.Draw(seed));
 
-    private Deployment<TCommand, TResult, TQuery, TAnswer> Deploy() => new(_setup, PlanOf(_setup.FirstSeed));
+    private TestDeployment<TCommand, TResult, TQuery, TAnswer> Deploy() => new(_setup, PlanOf(_setup.FirstSeed));
 
     private PreviousClass AsPrevious(Type newCommand) => new(
         (name, version) => (_setup with { Name = name }).Define(_setup.Create, version),

@@ -27,7 +27,7 @@ internal static class FormerSettings
     ];
 
     /// <summary>Returns the section without any former name.</summary>
-    public static HoconObject Resolve(HoconObject section, Findings findings)
+    public static HoconObject Resolve(HoconObject section, SettingFindings findings)
     {
         foreach ((string former, string present, string unit) in Refused)
         {
@@ -42,7 +42,7 @@ internal static class FormerSettings
         return MoveSessionTimeout(section, findings);
     }
 
-    private static HoconObject MoveSessionTimeout(HoconObject section, Findings findings)
+    private static HoconObject MoveSessionTimeout(HoconObject section, SettingFindings findings)
     {
         if (section.Find(SessionTimeout) is not { } given)
         {

@@ -21,7 +21,7 @@ internal static class MisplacedSettings
 
     /// <param name="root">The whole configuration, which may also hold the application's settings.</param>
     /// <param name="section">Our section, merged over <paramref name="defaults"/>.</param>
-    public static void Check(HoconObject root, HoconObject section, HoconObject defaults, Findings findings)
+    public static void Check(HoconObject root, HoconObject section, HoconObject defaults, SettingFindings findings)
     {
         bool IsDefault(string path) => section.Find(path).Render() == defaults.Find(path).Render();
 

@@ -13,7 +13,7 @@ namespace ActorPhysics.Nodes.Configuration.Binding;
 /// </summary>
 /// <param name="findings">Where mistakes go.</param>
 /// <param name="emptyTextIsEmptyList">Whether the source cannot express an empty list otherwise, as is the case with IConfiguration.</param>
-internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList = false)
+internal sealed class OptionsBinder(SettingFindings findings, bool emptyTextIsEmptyList = false)
 {
     // Named one by one: a program that is compiled beforehand has no others.
     private static readonly FrozenDictionary<Type, Func<List<object>, object>> Lists = new Dictionary<Type, Func<List<object>, object>>
@@ -63,7 +63,7 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
             defaults?.TryGet(setting.Key, out fallback);
             HoconObject? template = setting.ElementDefaults is { } name ? Template(setting, $"{key}.{name}", section, defaults, name) : null;
             if (TryBind(setting, path, field, fallback, template, out object? value)
-                || (fallback is not null && new OptionsBinder(new Findings()).TryBind(setting, path, fallback, fallback, template, out value)))
+                || (fallback is not null && new OptionsBinder(new SettingFindings()).TryBind(setting, path, fallback, fallback, template, out value)))
             {
                 if (value is not null || !setting.IsUnsetIfNull)
                 {

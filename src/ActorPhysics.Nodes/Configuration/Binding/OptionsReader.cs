@@ -23,7 +23,7 @@ internal static class OptionsReader
 
     public static NodeOptions Read(HoconInput input, HoconReaderOptions? reader)
     {
-        var findings = new Findings();
+        var findings = new SettingFindings();
         HoconObject root = HoconReader.Read([Reference.Value, input], (reader ?? new HoconReaderOptions()) with { Warn = findings.Warnings.Add });
         MisplacedSettings.Check(root, Section(root), Defaults, findings);
         return Bind(Section(root), findings);
@@ -31,7 +31,7 @@ internal static class OptionsReader
 
     public static NodeOptions Read(IConfiguration configuration)
     {
-        var findings = new Findings();
+        var findings = new SettingFindings();
         findings.Warnings.AddRange((configuration as IConfigurationRoot)?.Providers.OfType<HoconConfigurationProvider>().SelectMany(file => file.Warnings) ?? []);
         HoconObject section = ConfigurationTree.Of(configuration, [NodeOptions.SectionName]).Find(NodeOptions.SectionName) is HoconObject given ? given.MergedOver(Defaults) : Defaults;
         IEnumerable<string> suspects =
@@ -50,7 +50,7 @@ internal static class OptionsReader
 
     /// <param name="section">The section <c>actorphysics</c>, merged over the defaults.</param>
     /// <exception cref="ConfigurationException">It has mistakes, or <paramref name="findings"/> had some already.</exception>
-    public static NodeOptions Bind(HoconObject section, Findings findings, bool emptyTextIsEmptyList = false)
+    public static NodeOptions Bind(HoconObject section, SettingFindings findings, bool emptyTextIsEmptyList = false)
     {
         section = FormerSettings.Resolve(section, findings);
         var options = (NodeOptions?)new OptionsBinder(findings, emptyTextIsEmptyList).Bind(typeof(NodeOptions), NodeOptions.SectionName, section, Defaults, section.Location);

@@ -4,7 +4,7 @@ using Microsoft.CodeAnalysis.Operations;
 namespace ActorPhysics.Analyzers.Checks;
 
 /// <summary>Reports a fork that lacks state, or that shares an object which commands were seen to change in place.</summary>
-internal sealed class ForkCheck(Machine machine, Findings findings)
+internal sealed class ForkAnalysis(Machine machine, Findings findings)
 {
     public void Run()
     {
@@ -14,9 +14,9 @@ internal sealed class ForkCheck(Machine machine, Findings findings)
             return;
         }
 
-        foreach (Step step in fork.Steps)
+        foreach (TracedStep step in fork.Steps)
         {
-            foreach ((IOperation site, Value given) in Handovers(step, fork))
+            foreach ((IOperation site, CodeValue given) in Handovers(step, fork))
             {
                 if (machine.Changes.Any(write => write.IsInPlace && write.Field.Is(given.Field) && (write.IsNested || !given.IsCopy)))
                 {
@@ -44,13 +44,14 @@ internal sealed class ForkCheck(Machine machine, Findings findings)
         field is IParameterSymbol || machine.Code.BodiesOf(field).SelectMany(initializer => initializer.Walk()).Any(each => each is IParameterReferenceOperation);
 
     /// <summary>The values that a step stores in a field of another instance.</summary>
-    private IEnumerable<(IOperation Site, Value Given)> Handovers(Step step, Trace fork)
+    private IEnumerable<(IOperation Site, CodeValue Given)> Handovers(TracedStep step, Trace fork)
     {
-        (IOperation operation, Frame frame) = step;
+        (IOperation operation, CallFrame frame) = step;
         return operation switch
         {
             IInvocationOperation { TargetMethod.Name: "MemberwiseClone" } when machine.Flow.OwnerOf(operation, frame).IsMachine => machine.ChangedFields()
-                .Where(field => !fork.ReferencesTo(field).Any(reference => reference.IsOnlyAssigned())).Select(field => (operation, new Value { Field = field })),
+                .Where(field => !fork.ReferencesTo(field).Any(reference => reference.IsOnlyAssigned()))
+                .Select(field => (operation, new CodeValue { Field = field })),
             ISimpleAssignmentOperation assignment when IsChangedField(machine.Code.StorageOf(assignment.Target)) => Whole(assignment.Value, frame),
             IDeconstructionAssignmentOperation { Target: ITupleOperation targets } parts when parts.Value.Unconverted() is ITupleOperation values => targets.Elements
                 .Zip(values.Elements, (target, value) => IsChangedField(machine.Code.StorageOf(target)) ? Whole(value, frame) : []).SelectMany(each => each),
@@ -62,6 +63,6 @@ internal sealed class ForkCheck(Machine machine, Findings findings)
 
     private bool IsChangedField(ISymbol? field) => machine.Changes.Any(write => write.Field.Is(field));
 
-    private IEnumerable<(IOperation Site, Value Given)> Whole(IOperation value, Frame frame) =>
+    private IEnumerable<(IOperation Site, CodeValue Given)> Whole(IOperation value, CallFrame frame) =>
         machine.Flow.ValueOf(value, frame) is { Field: not null, IsNested: false } given ? [(value, given)] : [];
 }

@@ -5,7 +5,7 @@ namespace ActorPhysics.Nodes.Configuration.Binding;
 
 /// <summary>What was found while a configuration was read: where each key was written, and what is wrong.</summary>
 /// <param name="akkaDefaults">Our section of akka-reference.conf if the settings are an Akka.NET node's, otherwise null.</param>
-internal sealed class Findings(HoconObject? akkaDefaults = null)
+internal sealed class SettingFindings(HoconObject? akkaDefaults = null)
 {
     private readonly Dictionary<string, SourceLocation> _locations = new(StringComparer.Ordinal);
     private readonly List<ConfigurationError> _errors = [];

@@ -1,7 +1,7 @@
 namespace ActorPhysics.Akka.Testing.InMemory;
 
 /// <summary>Lists items in the message of an exception.</summary>
-internal static class Listing
+internal static class ShortList
 {
     private const int MaxLines = 20;
 

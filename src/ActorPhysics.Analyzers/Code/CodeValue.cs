@@ -1,9 +1,9 @@
 namespace ActorPhysics.Analyzers.Code;
 
 /// <summary>What is known about the object that an expression yields. The default is: nothing.</summary>
-internal readonly record struct Value
+internal readonly record struct CodeValue
 {
-    public static Value Machine => new() { IsMachine = true };
+    public static CodeValue Machine => new() { IsMachine = true };
 
     /// <summary>It is the instance that the runtime called.</summary>
     public bool IsMachine { get; private init; }
@@ -22,7 +22,7 @@ internal readonly record struct Value
 
     public bool IsKnown => this != default;
 
-    public Value Part => Field is null ? default : new Value { Field = Field, IsNested = true };
+    public CodeValue Part => Field is null ? default : new CodeValue { Field = Field, IsNested = true };
 
-    public Value Copy => Field is null ? default : this with { IsCopy = true };
+    public CodeValue Copy => Field is null ? default : this with { IsCopy = true };
 }

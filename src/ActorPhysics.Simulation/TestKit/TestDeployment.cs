@@ -8,7 +8,7 @@ using ActorPhysics.Simulation.TestKit.Trials;
 namespace ActorPhysics.Simulation.TestKit;
 
 /// <summary>A test's machine as it will be deployed: its version, the class before it, and the trials that follow from its interfaces.</summary>
-internal sealed class Deployment<TCommand, TResult, TQuery, TAnswer>
+internal sealed class TestDeployment<TCommand, TResult, TQuery, TAnswer>
 {
     private const int ProbedCommands = 2000;
     private const int TriedCommands = 100;
@@ -22,7 +22,7 @@ internal sealed class Deployment<TCommand, TResult, TQuery, TAnswer>
 
     /// <param name="plan">Says how many clients draw. The same for every seed, so that a seed replays under the version that it failed with.</param>
     /// <exception cref="InvalidOperationException">The test is not complete or contradicts itself, or the machine cannot restore its first state.</exception>
-    public Deployment(TestSetup<TCommand, TResult, TQuery, TAnswer> setup, SimulationPlan plan)
+    public TestDeployment(TestSetup<TCommand, TResult, TQuery, TAnswer> setup, SimulationPlan plan)
     {
         _setup = setup.Draw is not null ? setup : throw new InvalidOperationException("The test has no commands. Call Drawing((random, client, number) => …).");
         _clients = new MachineWorkload<TCommand, TResult, TQuery, TAnswer>(setup, int.MaxValue);
