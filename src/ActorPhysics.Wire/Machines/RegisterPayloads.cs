@@ -140,31 +140,15 @@ internal enum RegisterOutcome
 internal sealed record RegisterResult(RegisterOutcome Outcome, ValueVersion Version, ReadOnlyMemory<byte>? Value)
 {
     /// <summary>Reads a result; the bytes are copied. Null when they are none.</summary>
-    public static RegisterResult? Read(ReadOnlySpan<byte> encoded)
-    {
-        var reader = new ProtoReader(encoded);
-        uint outcome = 0, ordinal = 0;
-        ulong index = 0;
-        byte[]? value = null;
-        while (reader.Next(out int field))
-        {
-            switch (field)
-            {
-                case 1: outcome = reader.UInt32(); break;
-                case 2: index = reader.UInt64(); break;
-                case 3: ordinal = reader.UInt32(); break;
-                case 4: value = reader.Bytes().ToArray(); break;
-                default: reader.Skip(); break;
-            }
-        }
-
-        return reader.Failed || outcome is < (uint)RegisterOutcome.Stored or > (uint)RegisterOutcome.Mismatch
-            ? null
-            : new RegisterResult(
-                (RegisterOutcome)outcome,
-                new ValueVersion(new LogIndex(index), new EntryOrdinal(ordinal)),
-                value is null ? default(ReadOnlyMemory<byte>?) : value);
-    }
+    public static RegisterResult? Read(ReadOnlySpan<byte> encoded) =>
+        GeneratedMessages.TryParse(Protos.Machines.RegisterResult.Parser, encoded,
+            out Protos.Machines.RegisterResult? message)
+        && (RegisterOutcome)message.Outcome is >= RegisterOutcome.Stored and <= RegisterOutcome.Mismatch
+            ? new RegisterResult(
+                (RegisterOutcome)message.Outcome,
+                new ValueVersion(new LogIndex(message.VersionIndex), new EntryOrdinal(message.VersionOrdinal)),
+                message.HasValue ? message.Value.Memory : default(ReadOnlyMemory<byte>?))
+            : null;
 
     /// <summary>Encodes a result without a value; used by the machine itself.</summary>
     public static void Write(IBufferWriter<byte> output, RegisterOutcome outcome, ValueVersion version) =>

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
-using System.Text.Unicode;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.ControlPlane;
@@ -19,25 +18,13 @@ internal sealed record ChangeMembershipOperation(ConfigEpoch Expected, Membershi
     /// <summary>Reads the operation; false when it is malformed, or its target is unknown to this version.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out ChangeMembershipOperation? change)
     {
-        ulong expected = 0;
-        MembershipTarget? target = null;
-        var reader = new ProtoReader(bytes);
-        while (reader.Next(out int field))
-        {
-            switch (field)
-            {
-                case 1: expected = reader.UInt64(); break;
-                case 2: target = TargetOf(reader.Bytes()); break;
-                default: reader.Skip(); break;
-            }
-        }
-
-        change = reader.Failed || target is null || expected == 0 ? null : new ChangeMembershipOperation(new ConfigEpoch(expected), target);
+        change = GeneratedMessages.TryParse(Protos.ChangeMembership.Parser, bytes, out Protos.ChangeMembership? message)
+            && message is { ExpectedConfigEpoch: not 0, Target: not null }
+            && ConfigurationMapping.FromMessage(message.Target) is { } target
+            ? new ChangeMembershipOperation(new ConfigEpoch(message.ExpectedConfigEpoch), target)
+            : null;
         return change is not null;
     }
-
-    private static MembershipTarget? TargetOf(ReadOnlySpan<byte> bytes) =>
-        GeneratedMessages.TryParse(Protos.MembershipTarget.Parser, bytes, out Protos.MembershipTarget? message) ? ConfigurationMapping.FromMessage(message) : null;
 
     /// <summary>The operation as fields of client.proto's <c>ChangeMembership</c>.</summary>
     public sealed class Encoder : IProtoEncoder<ChangeMembershipOperation>
@@ -64,29 +51,21 @@ internal readonly record struct HostReplicaOperation(ReplicaId Replica, GroupCha
     /// <summary>Reads the operation; false, with the reason, when it is malformed, names no replica, or has a charter that cannot be.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out HostReplicaOperation host, [NotNullWhen(false)] out string? refusal)
     {
-        ulong replica = 0;
-        ulong incarnation = 0;
-        ReadOnlySpan<byte> encoded = default;
-        var reader = new ProtoReader(bytes);
-        while (reader.Next(out int field))
+        if (!GeneratedMessages.TryParse(Protos.HostReplica.Parser, bytes, out Protos.HostReplica? message)
+            || message.Replica == 0)
         {
-            switch (field)
-            {
-                case 1: replica = reader.UInt64(); break;
-                case 2: encoded = reader.Bytes(); break;
-                case 3: incarnation = reader.Fixed64(); break;
-                default: reader.Skip(); break;
-            }
+            (host, refusal) = (default, "the order names no replica");
+            return false;
         }
 
         GroupCharter? charter = null;
-        refusal = reader.Failed || replica == 0 ? "the order names no replica" : null;
-        if (refusal is null && !encoded.IsEmpty)
+        refusal = null;
+        if (message.Charter is not null)
         {
-            CharterCodec.TryDecode(encoded, out charter, out refusal);
+            CharterCodec.TryFromMessage(message.Charter, out charter, out refusal);
         }
 
-        host = new HostReplicaOperation(new ReplicaId(replica), charter, new GroupIncarnation(incarnation));
+        host = new(new ReplicaId(message.Replica), charter, new GroupIncarnation(message.Incarnation));
         return refusal is null;
     }
 
@@ -125,22 +104,11 @@ internal readonly record struct RetireGroupOperation(GroupIncarnation Incarnatio
     /// <summary>Reads the operation; false when it is malformed or names no incarnation.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out RetireGroupOperation retire)
     {
-        ulong incarnation = 0;
-        ReadOnlySpan<byte> reason = default;
-        var reader = new ProtoReader(bytes);
-        while (reader.Next(out int field))
-        {
-            switch (field)
-            {
-                case 1: incarnation = reader.Fixed64(); break;
-                case 2: reason = reader.Bytes(); break;
-                default: reader.Skip(); break;
-            }
-        }
-
-        bool isWhole = !reader.Failed && incarnation != 0 && reason.Length <= MostReasonBytes && Utf8.IsValid(reason);
-        retire = isWhole ? new RetireGroupOperation(new GroupIncarnation(incarnation), Encoding.UTF8.GetString(reason)) : default;
-        return isWhole;
+        retire = GeneratedMessages.TryParse(Protos.RetireGroup.Parser, bytes, out Protos.RetireGroup? message)
+            && message.Incarnation != 0 && Encoding.UTF8.GetByteCount(message.Reason) <= MostReasonBytes
+            ? new RetireGroupOperation(new GroupIncarnation(message.Incarnation), message.Reason)
+            : default;
+        return retire != default;
     }
 
     /// <summary>The operation as fields of client.proto's <c>RetireGroup</c>.</summary>
@@ -165,9 +133,10 @@ internal readonly record struct DiscardReplicaOperation(ReplicaId Replica)
     /// <summary>Reads the operation; false when it is malformed or names no replica.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out DiscardReplicaOperation discard)
     {
-        bool isWhole = ReplicaField.TryRead(bytes, out ReplicaId replica);
-        discard = new DiscardReplicaOperation(replica);
-        return isWhole;
+        discard = GeneratedMessages.TryParse(Protos.DiscardReplica.Parser, bytes, out Protos.DiscardReplica? message)
+            ? new DiscardReplicaOperation(new ReplicaId(message.Replica))
+            : default;
+        return !discard.Replica.IsNone;
     }
 
     /// <summary>The operation as fields of client.proto's <c>DiscardReplica</c>.</summary>
@@ -180,29 +149,5 @@ internal readonly record struct DiscardReplicaOperation(ReplicaId Replica)
         public static void Encode<TSink>(ref TSink sink, in DiscardReplicaOperation message)
             where TSink : struct, IProtoSink, allows ref struct =>
             sink.UInt64(1, message.Replica.Value);
-    }
-}
-
-/// <summary>The one field of the operations that name a replica and nothing else.</summary>
-internal static class ReplicaField
-{
-    public static bool TryRead(ReadOnlySpan<byte> bytes, out ReplicaId replica)
-    {
-        ulong value = 0;
-        var reader = new ProtoReader(bytes);
-        while (reader.Next(out int field))
-        {
-            if (field == 1)
-            {
-                value = reader.UInt64();
-            }
-            else
-            {
-                reader.Skip();
-            }
-        }
-
-        replica = new ReplicaId(value);
-        return !reader.Failed && value != 0;
     }
 }

@@ -62,27 +62,13 @@ internal readonly record struct ReadParcelOperation(HandoffId Handoff, long Offs
     /// <summary>Reads the operation; false when it is malformed.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ReadParcelOperation read)
     {
-        ulong handoff = 0, offset = 0;
-        uint most = 0;
-        ReadOnlySpan<byte> page = default;
-        var reader = new ProtoReader(bytes);
-        while (reader.Next(out int field))
-        {
-            switch (field)
-            {
-                case 1: handoff = reader.UInt64(); break;
-                case 2: offset = reader.UInt64(); break;
-                case 3: most = reader.UInt32(); break;
-                case 4: page = reader.Bytes(); break;
-                default: reader.Skip(); break;
-            }
-        }
-
-        Protos.ReadPage? wanted = null;
-        bool isWhole = !reader.Failed && handoff != 0 && offset <= long.MaxValue && most is > 0 and <= int.MaxValue
-            && (page.IsEmpty || GeneratedMessages.TryParse(Protos.ReadPage.Parser, page, out wanted));
-        read = isWhole ? new ReadParcelOperation(new HandoffId(handoff), (long)offset, (int)most) { Page = wanted } : default;
-        return isWhole;
+        Protos.ReadPage? page = null;
+        read = GeneratedMessages.TryParse(Protos.ReadParcel.Parser, bytes, out Protos.ReadParcel? message)
+            && message is { Handoff: not 0, OffsetBytes: <= long.MaxValue, MaxBytes: > 0 and <= int.MaxValue }
+            && (message.Page.IsEmpty || GeneratedMessages.TryParse(Protos.ReadPage.Parser, message.Page.Span, out page))
+            ? new(new HandoffId(message.Handoff), (long)message.OffsetBytes, (int)message.MaxBytes) { Page = page }
+            : default;
+        return read.MaxBytes > 0;
     }
 
     /// <summary>The operation as fields of client.proto's <c>ReadParcel</c>.</summary>
