@@ -20,8 +20,21 @@ public sealed class RefusedException(string message) : RequestException(message)
     /// <summary>Whether a filter has turned the call away, and not for anything that the handler threw.</summary>
     internal bool IsFromFilter { get; set; }
 
-    /// <summary>Whether another entity has a unique value that the change would take.</summary>
-    internal bool IsValueTaken { get; init; }
+    internal RefusalKind Kind { get; init; }
+}
+
+/// <summary>The refusals that our own code acts on. The numbers are stored in <c>CallReply.failure</c>.</summary>
+internal enum RefusalKind : uint
+{
+    Other = 0,
+
+    /// <summary>Another entity has a unique value that the change would take.</summary>
+    ValueTaken = 2,
+
+    /// <summary>The entity was deleted during its put-back, or another import has begun one.</summary>
+    PutBackOvertaken = 4,
+
+    ImportPauseEnded = 5,
 }
 
 /// <summary>Why a call failed. The numbers are stored.</summary>

@@ -12,5 +12,6 @@ internal static class UncodedRefusals
         detail.SequenceEqual("This holder has too few rights."u8) ? RefusalCode.TooFewRights
         : detail.SequenceEqual("The grant is for an earlier run of this holder."u8) ? RefusalCode.GrantOfEarlierRun
         : detail.StartsWith("storage = disk is not possible"u8) ? RefusalCode.NoDiskStorage
+        : detail.StartsWith("An import has put it back, so transactions wait"u8) ? RefusalCode.AwaitsImport
         : RefusalCode.None;
 }

@@ -283,7 +283,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             }
             else if (_calls[0].Call.Load is { Transaction: not 0 } && AwaitsImport(replica))
             {
-                EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Refused, Names.AwaitsImport));
+                PeerAnswer refusal = PeerAnswer.Failed(ResponseOutcome.Refused, Names.AwaitsImport);
+                EndFirst(1, refusal with { Code = RefusalCode.AwaitsImport });
             }
             else if (_calls[0].Call.Load is not null)
             {

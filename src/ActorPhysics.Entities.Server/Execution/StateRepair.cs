@@ -30,7 +30,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     {
         if (Repair.NeedsHold && !marks.IsImportHeld)
         {
-            throw new RefusedException(Names.ImportPauseEnded);
+            throw new RefusedException("The import's pause has ended.") { Kind = RefusalKind.ImportPauseEnded };
         }
 
         if (Repair.OnlyResends)
@@ -190,7 +190,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     {
         if (Repair.PutBack.IsStaged && Repair.PutBack.Token != marks.PutBackToken)
         {
-            throw new RefusedException(Names.PutBackOvertaken);
+            throw new RefusedException(Names.PutBackOvertaken) { Kind = RefusalKind.PutBackOvertaken };
         }
 
         IReadOnlyDictionary<string, CollectionType> declared = types.Find(call.Key.Span)!.Collections;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Client;
-using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities.Server.Import;
 
@@ -56,7 +55,7 @@ internal sealed class ChildPutBack(EntityRepairer repairer, Action<EntityLine, b
             noteApplied(line, await repairer.RepairAsync(line, cancellation).ConfigureAwait(false));
             return true;
         }
-        catch (Exception fault) when (fault is RefusedException { Message: not Names.ImportPauseEnded } or EntityException)
+        catch (Exception fault) when (fault is RefusedException { Kind: not RefusalKind.ImportPauseEnded } or EntityException)
         {
             await notes.WriteLineAsync(TerminalText.Escape(
                 $"check {line.Key.ToStringUtf8()}: the import has undone work of this child, and cannot put it back. {fault.Message}"))

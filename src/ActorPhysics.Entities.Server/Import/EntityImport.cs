@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
-using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -100,7 +99,7 @@ internal sealed class EntityImport(
         + "which does not come a second time. "
         + "If it had asked an entity that you put back too, that one may lack the request"));
 
-    private static bool HasLostPause(Exception fault) => fault is RefusedException { Message: Names.ImportPauseEnded };
+    private static bool HasLostPause(Exception fault) => fault is RefusedException { Kind: RefusalKind.ImportPauseEnded };
 
     /// <summary>Keeps the first line back until it knows whether that is the only one.</summary>
     private static IEnumerable<(long Number, EntityLine Line, bool IsOnly)> WithLookAhead(IEnumerable<(long Number, EntityLine Line)> lines)
@@ -322,7 +321,7 @@ internal sealed class EntityImport(
                 Count(line.Key, isChanged);
             }
         }
-        catch (RefusedException refusal) when (refusal.IsValueTaken && TryReserveRetry(line))
+        catch (RefusedException refusal) when (refusal.Kind == RefusalKind.ValueTaken && TryReserveRetry(line))
         {
             CountWork(line.Contents);
             _blocked[number] = (line, refusal.Message);

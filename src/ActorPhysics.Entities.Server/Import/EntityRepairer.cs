@@ -55,7 +55,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
                 .ConfigureAwait(false);
             return isChanged;
         }
-        catch (RefusedException refusal) when (refusal.Message != Names.PutBackOvertaken)
+        catch (RefusedException refusal) when (refusal.Kind != RefusalKind.PutBackOvertaken)
         {
             await pages.AbandonAsync(cancellation).ConfigureAwait(false);
             throw;
@@ -66,7 +66,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     /// <inheritdoc cref="RepairAsync" path="/exception"/>
     public async Task<RepairPlan?> PlanAsync(EntityLine line, CancellationToken cancellation) =>
         await PlanAsync(line, new Repair(await CompareAsync(line, cancellation)
-            .ConfigureAwait(false)) { IsDryRun = true }, cancellation)
+            .ConfigureAwait(false))
+        { IsDryRun = true }, cancellation)
             .ConfigureAwait(false);
 
     /// <summary>As the plan of a dry run, with the commit.</summary>
@@ -99,7 +100,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             await SendAsync(line, new Repair(repair) { PutBack = unstaged }, cancellation).ConfigureAwait(false);
             return true;
         }
-        catch (RefusedException refusal) when (refusal.Message == Names.PutBackOvertaken)
+        catch (RefusedException refusal) when (refusal.Kind == RefusalKind.PutBackOvertaken)
         {
             return false;
         }

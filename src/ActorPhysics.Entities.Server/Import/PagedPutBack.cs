@@ -137,7 +137,7 @@ internal sealed class PagedPutBack(EntityCaller caller, ByteString key, PutBack 
             .ConfigureAwait(false);
         if (verdict.Result.Span is not [(byte)Verdict.Done])
         {
-            throw new RefusedException(Names.PutBackOvertaken);
+            throw new RefusedException(Names.PutBackOvertaken) { Kind = RefusalKind.PutBackOvertaken };
         }
     }
 }

@@ -10,6 +10,7 @@ using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Scheduling.Limits;
 using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Upgrade;
 using ActorPhysics.Machines.Effects;
 using ActorPhysics.Nodes.Capacity;
 using ActorPhysics.Protocol.Outbox;
@@ -24,6 +25,8 @@ namespace ActorPhysics.Entities.Server.Scheduling;
 internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, MonotonicTime Now, LogTime Time, Func<LaneRow, bool> IsOwn)
 {
     public Pressure Pressure { get; init; }
+
+    public int MachineVersion { get; init; } = EntityVersions.Release07;
 
     public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
 
@@ -87,6 +90,10 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     /// <summary>Whether it began during an <see cref="ImportHold"/>.</summary>
     public bool IsFromHold => ImportMarks.HoldMessages(view.Paused);
+
+    /// <summary>Returns another system's answer in a form that all replicas of the shard know.</summary>
+    public ServiceAnswer Fit(ServiceAnswer answer) =>
+        view.MachineVersion < EntityVersions.Release07 ? PackedAnswers.Pack(answer) : answer;
 
     /// <summary>Whether no other leader, and no cluster before a restore, can have attempted the item.</summary>
     public bool IsOwn => _isOwnLane && !Item.IsInherited && HeadStartMs == 0 && Item.FirstRun is null;

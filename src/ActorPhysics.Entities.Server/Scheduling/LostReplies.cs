@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Upgrade;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -26,7 +27,7 @@ internal static class LostReplies
     {
         // What made a lost reply's answer large is only the start of its body.
         string reason = end.HasLostReply
-            ? ServiceAnswers.ReasonIn(end.Answer.Failure)
+            ? PackedAnswers.Unpack(end.Answer).Failure
             : $"The call has ended, but its answer exceeds limits.max-command-bytes: it has {end.Answer.CalculateSize()} bytes, "
                 + $"and a whole command can have {maxCommandBytes}.";
         end.HasLostReply |= end.Answer.HasBody;

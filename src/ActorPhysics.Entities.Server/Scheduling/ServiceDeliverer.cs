@@ -115,7 +115,9 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
 
         if (call.WantsAnswer)
         {
-            return new AttemptResult(LostReplies.SettlementOf(attempt.Item, call.Judge(result), reason), result.Outcome);
+            Settlement end = LostReplies.SettlementOf(attempt.Item, call.Judge(result), reason);
+            end.Answer = attempt.Fit(end.Answer);
+            return new AttemptResult(end, result.Outcome);
         }
 
         return result.Outcome == DeliveryOutcome.Delivered ? AttemptResult.Done() : AttemptResult.Dead(reason) with { Outcome = result.Outcome };

@@ -212,6 +212,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         var view = new ShardView(tables, _paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             Pressure = _node.ClientPressure.At(_node.Loop.Now),
+            MachineVersion = _replica.Engine.State.MachineVersion,
             Tenants = _runtime.Caller.Tenants,
             FailuresOf = term.Services.FailuresOf,
             IsLocal = entity => _replica.Ownership?.Owns(entity.Span) != false,

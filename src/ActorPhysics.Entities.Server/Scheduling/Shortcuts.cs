@@ -69,7 +69,8 @@ internal static class Shortcuts
             Settlement end = Sends.SettlementOf(attempt.Item, ending, mayHaveHappened: !attempt.IsFirst);
             if (end.Answer is { } plain && attempt.Failures is { Last.Status: not null } failures)
             {
-                end.Answer = WithLastResponse(plain, failures, isCertain: attempt.IsOwn && failures is { IsWhole: true, WereTurnedAway: true });
+                bool isCertain = attempt.IsOwn && failures is { IsWhole: true, WereTurnedAway: true };
+                end.Answer = attempt.Fit(WithLastResponse(plain, failures, isCertain));
             }
 
             return new AttemptResult(end, DeliveryOutcome.Refused);

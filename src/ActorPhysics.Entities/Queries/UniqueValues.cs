@@ -24,9 +24,6 @@ internal static class UniqueValues
     /// <summary>Of a node's search for one value.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
 
-    /// <summary>In the field for the failure of a refusal: another entity has the value.</summary>
-    public const uint TakenCode = 2;
-
     // Builds must agree on it.
     private const uint Locks = 4096;
 
@@ -71,7 +68,7 @@ internal static class UniqueValues
         return [.. (await Task.WhenAll(searches).ConfigureAwait(false)).SelectMany(claims => claims)];
     }
 
-    public static RefusedException RefusalOf(UniqueClaim taken) => new(taken.Refusal) { IsValueTaken = true };
+    public static RefusedException RefusalOf(UniqueClaim taken) => new(taken.Refusal) { Kind = RefusalKind.ValueTaken };
 
     /// <summary>An outcome that gives a lock a new version.</summary>
     public static Outcome ChangeOfLock() => new() { State = ByteString.CopyFromUtf8("{}") };

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Reflection;
 using System.Text;
@@ -6,6 +5,7 @@ using System.Text.Json;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Entities.Upgrade;
 using ActorPhysics.Machines.Effects;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Serialization.Json;
@@ -23,9 +23,6 @@ internal static class ServiceAnswers
 
     private const string Remedy = "Keep large data in an object store, and reply with its key.";
     private const int LongestReason = 2000;
-
-    // Parts the reason, status and body in the text of a failure, which has no fields of its own for the same cause as AnswerBody.
-    private const char Separator = '\u001f';
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -93,23 +90,22 @@ internal static class ServiceAnswers
         last = Fit(last);
         if (last.Outcome == DeliveryOutcome.Delivered && !last.HasLostReply())
         {
-            return new ServiceAnswer { Body = AnswerBody.Of(last).Encode() };
+            return AnswerBody.Of(last).ToAnswer();
         }
 
-        string text = last.Reason[..Math.Min(last.Reason.Length, LongestReason)].Replace(Separator, ' ');
+        string reason = last.Reason[..Math.Min(last.Reason.Length, LongestReason)];
+        bool isRefused = last is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
+        ServiceAnswer failure = isRefused ? new() { Refusal = reason } : new() { Failure = reason };
+        failure.Form = BodyForm.Json;
+        failure.Error = last.ErrorOrEmpty();
         if (last.Status is not null || !last.Answer.IsEmpty)
         {
-            text = string.Create(CultureInfo.InvariantCulture, $"{text}{Separator}{last.Status}{Separator}{StartOf(last.Answer)}");
+            failure.Status = last.Status ?? 0;
+            failure.Response = StartOf(last.Answer);
         }
 
-        bool isRefused = last is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
-        ServiceAnswer failure = isRefused ? new ServiceAnswer { Refusal = text } : new ServiceAnswer { Failure = text };
-        failure.Error = last.ErrorOrEmpty();
         return failure;
     }
-
-    /// <summary>The text of a stored failure without its status and body.</summary>
-    public static string ReasonIn(string failure) => failure.Split(Separator, 2)[0];
 
     /// <summary>For an answer that a unit test has made up.</summary>
     public static ServiceAnswer Encode<TRequest, TReply>(Answer<TRequest, TReply> answer)
@@ -175,14 +171,20 @@ internal static class ServiceAnswers
             return FromEntity(answer, stored);
         }
 
+        stored = PackedAnswers.Unpack(stored);
+        int? status = stored.Status == 0 ? null : stored.Status;
         if (!stored.HasBody)
         {
-            string[] parts = (stored.HasRefusal ? stored.Refusal : stored.Failure).Split(Separator, 3);
-            int? status = int.TryParse(parts.ElementAtOrDefault(1), CultureInfo.InvariantCulture, out int number) ? number : null;
-            return answer with { Failure = parts[0], IsInDoubt = !stored.HasRefusal, Status = status, Body = parts.ElementAtOrDefault(2) };
+            return answer with
+            {
+                Failure = stored.HasRefusal ? stored.Refusal : stored.Failure,
+                IsInDoubt = !stored.HasRefusal,
+                Status = status,
+                Body = stored.HasResponse ? stored.Response : null,
+            };
         }
 
-        var body = AnswerBody.Decode(stored.Body);
+        var body = new AnswerBody(stored.Body.Memory, status, stored.Form);
         try
         {
             return answer with { Reply = ReplyIn<TReply>(body, ServiceJson.Default, mayBeNull, declared) };

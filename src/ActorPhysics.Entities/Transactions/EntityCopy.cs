@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Transactions;
@@ -192,7 +193,7 @@ internal sealed class EntityCopy(ByteString key)
             {
                 return await caller.SendAsync(load, limit.Remaining, cancellation).ConfigureAwait(false);
             }
-            catch (RequestRefusedException refusal) when (refusal.Message.Contains(Names.AwaitsImport, StringComparison.Ordinal))
+            catch (RequestRefusedException refusal) when (refusal.Code == RefusalCode.AwaitsImport)
             {
                 if (limit.Remaining < 2 * ImportPollInterval)
                 {

@@ -17,8 +17,6 @@ internal static class Names
 
     public const string AwaitsImport = "An import has put it back, so transactions wait until that ends. 'actorphysics outbox' says what ends it.";
 
-    public const string ImportPauseEnded = "The import's pause has ended.";
-
     public static readonly ByteString RepairChanged = ByteString.CopyFromUtf8("true");
     public static readonly ByteString RepairUnchanged = ByteString.CopyFromUtf8("false");
 

@@ -2,7 +2,6 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Queries;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -58,7 +57,7 @@ internal static class Outcomes
             Failure = fault switch
             {
                 RefusedException { IsFromFilter: true } => FilterRefusals.Flag,
-                RefusedException { IsValueTaken: true } => UniqueValues.TakenCode,
+                RefusedException { Kind: not RefusalKind.Other and var kind } => (uint)kind,
                 _ => (uint)failure,
             },
             Reason = reason[..Math.Min(reason.Length, LongestReason)],
@@ -71,9 +70,9 @@ internal static class Outcomes
     {
         if (reply.Kind != ReplyKind.Done)
         {
-            bool isValueTaken = reply.Failure == UniqueValues.TakenCode;
+            var kind = Enum.IsDefined((RefusalKind)reply.Failure) ? (RefusalKind)reply.Failure : RefusalKind.Other;
             throw reply.Kind == ReplyKind.Refused
-                ? new RefusedException(reply.Reason) { IsReply = true, IsFromFilter = FilterRefusals.IsOne(reply), IsValueTaken = isValueTaken }
+                ? new RefusedException(reply.Reason) { IsReply = true, IsFromFilter = FilterRefusals.IsOne(reply), Kind = kind }
                 : new EntityException((EntityFailure)reply.Failure, reply.Reason);
         }
 

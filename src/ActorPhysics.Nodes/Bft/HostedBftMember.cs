@@ -124,8 +124,11 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
     {
         var state = new BftMemberState(
             Keys.Rules, Node.Id, Keys.Signer, Options,
-            new BftRecord.Identity(Keys.Rules.Domain, Machine.Name, Keys.MembersText)) { Entropy =
-                Node.Ports.NewIdentity() };
+            new BftRecord.Identity(Keys.Rules.Domain, Machine.Name, Keys.MembersText))
+        {
+            Entropy =
+                Node.Ports.NewIdentity()
+        };
         var driver = new BftDriver(state, Machine, new BftPorts(loop, Node.Ports.Worker, journal, snapshots, this)
         {
             ResultCheck = GroupPlan.ResultCheckOf(Node.Options, Machine),

@@ -52,11 +52,11 @@ internal static class NewStore
 
     public static Deployment DeploymentOf(IServiceProvider? services) =>
         services?.GetService<IHostEnvironment>() switch
-    {
-        { } environment when environment.IsProduction() => Deployment.Production,
-        { } environment when !environment.IsDevelopment() => Deployment.Other,
-        _ => Deployment.None,
-    };
+        {
+            { } environment when environment.IsProduction() => Deployment.Production,
+            { } environment when !environment.IsDevelopment() => Deployment.Other,
+            _ => Deployment.None,
+        };
 
     private static string? FindRemedy(string path, IServiceProvider? services, string example)
     {

@@ -92,7 +92,8 @@ public sealed class StoredData : IDisposable
                 if (ReplicatedStateFormat.Peek(start.ToArray()) is var (at, digest))
                 {
                     states.Add(new VerifiedState(path, ReplicaId.None, at, group.Incarnation, digest,
-                        Damage: null) { Machine = ReplicatedStateFormat.PeekMachine(start.ToArray()) });
+                        Damage: null)
+                    { Machine = ReplicatedStateFormat.PeekMachine(start.ToArray()) });
                 }
             });
             States.AddRange(states);

@@ -19,4 +19,7 @@ internal enum RefusalCode
 
     /// <summary>The grant of escrow rights is for an earlier run of the holder.</summary>
     GrantOfEarlierRun = 4,
+
+    /// <summary>An import has put the entity back, so a transaction has to wait for its end.</summary>
+    AwaitsImport = 5,
 }

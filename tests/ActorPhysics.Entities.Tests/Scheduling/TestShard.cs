@@ -180,7 +180,11 @@ internal sealed class TestShard : INodeCapacity
         while (true)
         {
             var now = MonotonicTime.FromMilliseconds((long)_elapsedMs);
-            Scheduler.Plan(Sees(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { Pressure = Pressure }), begun);
+            Scheduler.Plan(Sees(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader)
+            {
+                Pressure = Pressure,
+                MachineVersion = State.MachineVersion,
+            }), begun);
             afterStep?.Invoke();
             if (Scheduler.TakeSettlements(MaxCommandBytes) is not { } settlements)
             {

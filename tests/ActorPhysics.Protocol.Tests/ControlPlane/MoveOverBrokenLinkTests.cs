@@ -57,5 +57,6 @@ public sealed class MoveOverBrokenLinkTests : ControllerBench
         Controller.Step(
             new ReportArrived(
                 Now, new HostingReport(node, $"{node}", $"{node}:1", default, 1, IsWhole: true, [],
-                    []) { Unlinked = [.. unlinked] }), Effects);
+                    [])
+                { Unlinked = [.. unlinked] }), Effects);
 }

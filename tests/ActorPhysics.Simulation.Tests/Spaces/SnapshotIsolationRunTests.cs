@@ -57,8 +57,12 @@ public sealed class SnapshotIsolationRunTests
     /// <summary>All are concurrent.</summary>
     private static TransactionRecord Committed(int process, bool isIsolated, (string Key, string List)[] reads, params (string Key, ulong Element)[] appends)
     {
-        var record = new TransactionRecord(process, default) { IsSnapshotIsolated = isIsolated,
-            Outcome = RecordedOutcome.Ok, Ended = default(WorldTime) + TimeSpan.FromSeconds(1) };
+        var record = new TransactionRecord(process, default)
+        {
+            IsSnapshotIsolated = isIsolated,
+            Outcome = RecordedOutcome.Ok,
+            Ended = default(WorldTime) + TimeSpan.FromSeconds(1)
+        };
         record.Reads.AddRange(reads);
         record.Appends.AddRange(appends);
         return record;

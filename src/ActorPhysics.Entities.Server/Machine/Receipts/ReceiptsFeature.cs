@@ -77,8 +77,13 @@ internal sealed class ReceiptsFeature : Feature
     }
 
     private static CallReply Erased(CallReply reply) =>
-        new(reply) { Json = ByteString.Empty, Reason = reply.Kind == ReplyKind.Done ? "" : ReceiptRules.ErasedRefusal,
-            Caller = null, IsErased = true };
+        new(reply)
+        {
+            Json = ByteString.Empty,
+            Reason = reply.Kind == ReplyKind.Done ? "" : ReceiptRules.ErasedRefusal,
+            Caller = null,
+            IsErased = true
+        };
 
     private static byte[] ReceiptsOf(ReadOnlySpan<byte> entity) => EntityKeys.Owned(EntityTable.Receipts, entity, []);
 }

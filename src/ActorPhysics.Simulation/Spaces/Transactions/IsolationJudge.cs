@@ -97,8 +97,13 @@ internal sealed class IsolationJudge(IReadOnlyList<TransactionRecord> records, W
             }
 
             history.End(
-                record.Outcome switch { RecordedOutcome.Ok => ObservedOutcome.Committed, RecordedOutcome.Fail =>
-                    ObservedOutcome.Aborted, _ => ObservedOutcome.Unknown },
+                record.Outcome switch
+                {
+                    RecordedOutcome.Ok => ObservedOutcome.Committed,
+                    RecordedOutcome.Fail =>
+                    ObservedOutcome.Aborted,
+                    _ => ObservedOutcome.Unknown
+                },
                 places.GetValueOrDefault((record, true), int.MaxValue));
         }
 

@@ -52,8 +52,10 @@ public sealed class TwoBuildsTests(TwoBuildsTests.EarlierNode node) : IClassFixt
 
         RefusedException refusal =
             await Assert.ThrowsAsync<RefusedException>(() => Earlier.Get("unrelated", "rival").AskAsync(new Member { Email = "anna" }));
-        Assert.True(refusal.IsValueTaken);
-        Assert.False(Assert.Throws<RefusedException>(() => Outcomes.ReplyOf(new RefusedException(refusal.Message)).Unwrap(codec: null)).IsValueTaken);
+        Assert.Equal(RefusalKind.ValueTaken, refusal.Kind);
+        Assert.Equal(
+            RefusalKind.Other,
+            Assert.Throws<RefusedException>(() => Outcomes.ReplyOf(new RefusedException(refusal.Message)).Unwrap(codec: null)).Kind);
         await Earlier.Get("unrelated", "ben").AskAsync(new Member { Email = "ben" });
     }
 
