@@ -57,7 +57,8 @@ public sealed class TypeRuleTests
     public void Nothing_public_in_the_pure_half_speaks_of_tasks_streams_or_clocks()
     {
         Type[] worldly = [typeof(Task), typeof(ValueTask), typeof(Stream), typeof(DateTime), typeof(DateTimeOffset), typeof(TimeProvider), typeof(CancellationToken)];
-        IEnumerable<MethodInfo> methods = PureAssemblies.SelectMany(assembly => assembly.GetExportedTypes()).SelectMany(type => type.GetMethods());
+        IEnumerable<MethodInfo> methods = PureAssemblies.SelectMany(assembly => assembly.GetTypes())
+            .SelectMany(type => type.GetMethods());
         Assert.DoesNotContain(methods, method => method.GetParameters().Select(parameter => parameter.ParameterType).Append(method.ReturnType).Any(worldly.Contains));
     }
 }

@@ -162,7 +162,7 @@ public sealed class ReferenceFileTests
     }
 
     private static IEnumerable<Setting> AllSettings(Type type) =>
-        SettingSchema.Of(type).SelectMany(setting => IsSection(ElementOf(setting.Type)) && ElementOf(setting.Type).Namespace == type.Namespace
+        SettingSchema.Of(type).SelectMany(setting => IsSection(ElementOf(setting.Type)) && ElementOf(setting.Type).Assembly == type.Assembly
             ? AllSettings(ElementOf(setting.Type))
             : [setting]);
 }

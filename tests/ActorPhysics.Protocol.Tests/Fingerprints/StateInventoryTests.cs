@@ -1,4 +1,5 @@
 using System.Reflection;
+using ActorPhysics.Core;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Assignments;
@@ -272,7 +273,9 @@ public sealed class StateInventoryTests
         type.IsArray ? Parts(type.GetElementType()!) : type.IsGenericType ? type.GetGenericArguments().SelectMany(Parts) : [type];
 
     private static bool IsStateful(Type type) =>
-        type.IsClass && (type == typeof(Boundaries) || type.Assembly == typeof(LineReplica).Assembly) && !Immutable.Any(each => each.IsAssignableFrom(type));
+        type.IsClass
+        && (type == typeof(Boundaries) || type == typeof(SplitMix64) || type.Assembly == typeof(LineReplica).Assembly)
+        && !Immutable.Any(each => each.IsAssignableFrom(type));
 
     private static IEnumerable<FieldInfo> FieldsOf(Type type)
     {
