@@ -30,9 +30,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the rolling upgrade builds the last release from the history
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: .ci/run
 
   # What a newcomer runs: only the SDK is installed, and on Linux and macOS the user is not root.
@@ -47,7 +50,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test ActorPhysics.sln
 
   bank:
@@ -61,7 +64,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet build samples/Banking
       - run: dotnet run --project samples/Banking --no-build
       - run: dotnet run --project samples/Banking --no-build -- --host standalone

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using CsvHelper;
-using CsvHelper.Configuration;
 
 namespace ActorPhysics.Samples.Banking;
 
@@ -16,7 +16,7 @@ internal sealed record SpreadsheetRow(int Number, string[] Cells, bool HasBadQuo
 }
 
 /// <summary>Reads CSV that spreadsheets save, and writes CSV that is safe to open in one.</summary>
-internal static class SpreadsheetText
+internal static partial class SpreadsheetText
 {
     public static string Decode(byte[] bytes)
     {
@@ -39,21 +39,19 @@ internal static class SpreadsheetText
     /// <summary>The rows that are not empty.</summary>
     public static IEnumerable<SpreadsheetRow> Read(string text, string separator)
     {
-        bool hasBadQuotes = false;
-        using var parser = new CsvParser(new StringReader(text), new CsvConfiguration(CultureInfo.InvariantCulture)
+        using var csv = CsvReader.FromText(text, new CsvReaderOptions
         {
-            Delimiter = separator,
-            IgnoreBlankLines = false,
-            TrimOptions = TrimOptions.Trim,
-
-            // A quote inside an unquoted cell is ordinary text.
-            BadDataFound = bad => hasBadQuotes |= bad.Field.TrimStart().StartsWith('"'),
+            Separator = separator[0],
+            HasHeader = false,
+            SkipEmptyLines = false,
+            TrimWhitespace = true,
         });
-        while (parser.Read())
+        while (csv.Read())
         {
-            string[] cells = [.. parser.Record!.Select(cell => cell.Trim())];
-            var row = new SpreadsheetRow(parser.Row, cells, hasBadQuotes);
-            hasBadQuotes = false;
+            IEnumerable<int> columns = Enumerable.Range(0, csv.FieldCount);
+            string[] cells = [.. columns.Select(column => csv.GetString(column).Trim())];
+            var row = new SpreadsheetRow(
+                (int)csv.RowNumber, cells, columns.Any(column => HasBadQuotes(csv.GetRawSpan(column))));
             if (row.Width > 0)
             {
                 yield return row;
@@ -65,27 +63,33 @@ internal static class SpreadsheetText
     public static string Write(IEnumerable<IEnumerable<object>> rows)
     {
         var output = new StringWriter(CultureInfo.InvariantCulture);
-        using var csv = new CsvWriter(output, new CsvConfiguration(CultureInfo.InvariantCulture)
-        {
-            NewLine = Environment.NewLine,
-            ShouldQuote = cell => cell.Field.AsSpan().ContainsAny(",;\t\"\r\n"),
-        });
+        using var csv = CsvWriter.Create(output, new CsvWriterOptions { NewLine = Environment.NewLine });
         foreach (IEnumerable<object> row in rows)
         {
             foreach (object cell in row)
             {
-                csv.WriteField(cell switch
+                string? field = cell switch
                 {
                     decimal amount => amount.ToString("0.00", CultureInfo.InvariantCulture),
                     string and ['=' or '+' or '-' or '@', ..] => $"'{cell}",
                     _ => cell.ToString(),
-                });
+                };
+
+                // A spreadsheet may take these for the separator too.
+                csv.WriteField(field, field.AsSpan().ContainsAny(";\t") ? CsvQuoting.Always : CsvQuoting.WhenNeeded);
             }
 
-            csv.NextRecord();
+            csv.EndRecord();
         }
 
         csv.Flush();
         return output.ToString();
     }
+
+    /// <summary>A quote inside an unquoted cell is ordinary text.</summary>
+    private static bool HasBadQuotes(ReadOnlySpan<byte> cell) =>
+        Encoding.UTF8.GetString(cell).Trim() is ['"', ..] and var quoted && !WellQuoted().IsMatch(quoted);
+
+    [GeneratedRegex("^\"([^\"]|\"\")*\"$", RegexOptions.NonBacktracking)]
+    private static partial Regex WellQuoted();
 }

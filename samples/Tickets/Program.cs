@@ -14,7 +14,7 @@ command.SetAction(async (parsed, cancellation) =>
 {
     if (parsed.GetValue(seats) is < 100 or > 100_000)
     {
-        await Console.Error.WriteLineAsync("--seats must be from 100 to 100000.");
+        await Console.Error.WriteLineAsync("--seats must be from 100 to 100000.", CancellationToken.None);
         return 1;
     }
 

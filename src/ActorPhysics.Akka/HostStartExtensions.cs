@@ -23,7 +23,7 @@ public static class HostStartExtensions
             return true;
         }
 
-        await Console.Error.WriteLineAsync(refusal).ConfigureAwait(false);
+        await Console.Error.WriteLineAsync(refusal, CancellationToken.None).ConfigureAwait(false);
         Environment.ExitCode = ExitCodes.CannotStart;
         return false;
     }

@@ -46,7 +46,7 @@ public static partial class ActorPhysicsApplicationExtensions
             if ((app.Services.FindActorPhysicsSettingsError() ?? OpenRoutes.FindRefusal(app)
                 ?? WebPorts.FindTaken(app)) is { } error)
             {
-                await Console.Error.WriteLineAsync(error).ConfigureAwait(false);
+                await Console.Error.WriteLineAsync(error, CancellationToken.None).ConfigureAwait(false);
                 Environment.ExitCode = ExitCodes.CannotStart;
                 return;
             }

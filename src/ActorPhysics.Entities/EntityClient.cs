@@ -67,9 +67,6 @@ public sealed class EntityClient
     internal CrashGuard Crashes { get; init; } = new();
     internal TimeSpan Timeout { get => Caller.AllowBreakpoints(field); private set; }
 
-    /// <summary>Whether a transaction may commit after a failed call that its body has handled.</summary>
-    internal bool FollowsFailures { get; set; } = TaskObservation.IsReliable;
-
     /// <summary>Null in a view that sees all entities.</summary>
     internal ReadFilters? ReadFilters { get; private set; }
 

@@ -30,7 +30,7 @@ public sealed class EntityTransaction
         _deadline = deadline;
         _cancellation = cancellation;
         Body = new Flow(entities.Services.Flows, entity: null);
-        Calls = new TransactionCalls(Body, entities.FollowsFailures);
+        Calls = new TransactionCalls(Body);
         Body.ContinuationRunner = Calls.RunContinuation;
         _handlers = new TransactionHandlers(entities, Body);
     }

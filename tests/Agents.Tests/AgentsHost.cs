@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Samples.Agents.Mock;
 using ActorPhysics.Testing;

@@ -101,6 +101,6 @@ internal static class ArchiveCommand
         var archiver = new Archiver(client, store, policy, new() { Name = $"after a take-over from {Environment.MachineName}" }, cancellation);
         await Console.Error.WriteLineAsync(await archiver.TakeOverAsync()
             ? "The cluster has taken the archive over. It is backed up once it has stored a new base, which 'actorphysics health' shows."
-            : "The archive has this cluster's history already. Nothing was changed.");
+            : "The archive has this cluster's history already. Nothing was changed.", CancellationToken.None);
     }
 }

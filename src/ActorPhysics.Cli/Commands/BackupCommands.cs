@@ -70,12 +70,16 @@ internal static class BackupCommands
             }).ConfigureAwait(false);
             foreach (string space in (parsed.GetValue(skipped) ?? []).Except(summary.SkippedSpaces, StringComparer.Ordinal))
             {
-                await Console.Error.WriteLineAsync($"warning: there is no space '{space}' to skip").ConfigureAwait(false);
+                await Console.Error.WriteLineAsync(
+                    $"warning: there is no space '{space}' to skip",
+                    CancellationToken.None).ConfigureAwait(false);
             }
 
             if (BackupKeys.Load().Current is { } key)
             {
-                await Console.Error.WriteLineAsync($"encrypted with the key {key}").ConfigureAwait(false);
+                await Console.Error.WriteLineAsync(
+                    $"encrypted with the key {key}",
+                    CancellationToken.None).ConfigureAwait(false);
             }
 
             return Report("saved", new FileInfo(path).Length, summary, folder: null, parsed.GetValue(json));
@@ -144,7 +148,7 @@ internal static class BackupCommands
         if (nodes.Exists(node => node.Status?.Archive?.IsEncrypted == true))
         {
             string warning = $"warning: The cluster encrypts its archive, but this file is not encrypted. Set {BackupKeys.Variable} to encrypt it.";
-            await Console.Error.WriteLineAsync(warning).ConfigureAwait(false);
+            await Console.Error.WriteLineAsync(warning, CancellationToken.None).ConfigureAwait(false);
         }
     }
 

@@ -71,7 +71,9 @@ internal static class ClusterCommand
             LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort, token);
         if (token is not null)
         {
-            await Console.Error.WriteLineAsync($"dashboard: http://127.0.0.1:{httpPort}/?token={token}")
+            await Console.Error.WriteLineAsync(
+                $"dashboard: http://127.0.0.1:{httpPort}/?token={token}",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
 

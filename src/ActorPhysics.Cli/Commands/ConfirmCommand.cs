@@ -45,7 +45,7 @@ internal static class ConfirmCommand
             if (count == 0)
             {
                 string missing = key is null ? $"no entity begins with '{start.ToStringUtf8()}'" : $"there is no {name} '{parsed.GetValue(id)}'";
-                await Console.Error.WriteLineAsync(TerminalText.Escape(missing));
+                await Console.Error.WriteLineAsync(TerminalText.Escape(missing), CancellationToken.None);
                 return ExitCodes.Failed;
             }
 

@@ -90,7 +90,7 @@ internal sealed class DeadLetterCommands
         {
             string others = parsed.GetValue(_all) ? "" : "do not match, or ";
             await Console.Error.WriteLineAsync($"{left} stay dead. They {others}are of erased entities and can only be dropped. "
-                + "'actorphysics outbox --dead' says what each lacks.").ConfigureAwait(false);
+                + "'actorphysics outbox --dead' says what each lacks.", CancellationToken.None).ConfigureAwait(false);
         }
 
         return survey.ReportGap() == ExitCodes.Done && inDoubt == 0 && changed >= filter.Ids.Count ? ExitCodes.Done : ExitCodes.Failed;

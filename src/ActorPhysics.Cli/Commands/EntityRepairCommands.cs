@@ -75,7 +75,9 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
             }
             catch (RefusedException refusal)
             {
-                await Console.Error.WriteLineAsync(TerminalText.Escape($"Nothing was imported. {refusal.Message}"));
+                await Console.Error.WriteLineAsync(
+                    TerminalText.Escape($"Nothing was imported. {refusal.Message}"),
+                    CancellationToken.None);
                 return ExitCodes.Failed;
             }
 
@@ -120,7 +122,9 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
             if (!isChanged && state is null)
             {
                 bool hasErased = parsed.GetValue(_erase) && !parsed.GetValue(_dryRun);
-                await Console.Error.WriteLineAsync($"there is no such entity{(hasErased ? "; any events that it had are erased" : "")}");
+                await Console.Error.WriteLineAsync(
+                    $"there is no such entity{(hasErased ? "; any events that it had are erased" : "")}",
+                    CancellationToken.None);
                 return ExitCodes.Failed;
             }
 
@@ -129,7 +133,9 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         }
         catch (Exception fault) when (fault is RefusedException or EntityException)
         {
-            await Console.Error.WriteLineAsync(TerminalText.Escape($"{key.ToStringUtf8()} was not changed. {fault.Message}"));
+            await Console.Error.WriteLineAsync(
+                TerminalText.Escape($"{key.ToStringUtf8()} was not changed. {fault.Message}"),
+                CancellationToken.None);
             return ExitCodes.Failed;
         }
     }

@@ -72,7 +72,9 @@ internal static class PauseCommands
             }
         }
 
-        await Console.Error.WriteLineAsync("The groups or their pauses keep changing. Run the command again.").ConfigureAwait(false);
+        await Console.Error.WriteLineAsync(
+            "The groups or their pauses keep changing. Run the command again.",
+            CancellationToken.None).ConfigureAwait(false);
         return ExitCodes.Failed;
     }
 

@@ -98,7 +98,9 @@ internal static class ProcessCommands
             bool isAbsent = details is { Row.Version: 0, Pending.Count: 0, Events.Count: 0, IsPaused: false } && report.Failures.Count == 0;
             if (isAbsent && !await caller.HasWorkSetAsideAsync(key, timeout, cancellation))
             {
-                await Console.Error.WriteLineAsync($"there is no {parsed.GetValue(type)} '{parsed.GetValue(id)}'");
+                await Console.Error.WriteLineAsync(
+                    $"there is no {parsed.GetValue(type)} '{parsed.GetValue(id)}'",
+                    CancellationToken.None);
                 return ExitCodes.Failed;
             }
 
@@ -111,7 +113,9 @@ internal static class ProcessCommands
     {
         if (entity.Details.IsPaused)
         {
-            await Console.Error.WriteLineAsync("the entity is paused, so nothing is attempted: run 'actorphysics entities resume'");
+            await Console.Error.WriteLineAsync(
+                "the entity is paused, so nothing is attempted: run 'actorphysics entities resume'",
+                CancellationToken.None);
             return ExitCodes.Failed;
         }
 
@@ -123,7 +127,9 @@ internal static class ProcessCommands
 
         if (entity.Report.Failures.Select(row => row.DeadLetter).Where(id => id != "").ToArray() is [_, ..] dead)
         {
-            await Console.Error.WriteLineAsync($"some work was given up: run 'actorphysics outbox requeue {string.Join(' ', dead)}'");
+            await Console.Error.WriteLineAsync(
+                $"some work was given up: run 'actorphysics outbox requeue {string.Join(' ', dead)}'",
+                CancellationToken.None);
             return ExitCodes.Failed;
         }
 

@@ -89,7 +89,9 @@ internal static class ScrubCommand
             if (clock.Elapsed >= reportAt && busy.Report!.Obstacle != "")
             {
                 reportAt = clock.Elapsed + ReportInterval;
-                await Console.Error.WriteLineAsync(TerminalText.Escape($"waiting for {busy.Name}: {busy.Report.Obstacle}"));
+                await Console.Error.WriteLineAsync(
+                    TerminalText.Escape($"waiting for {busy.Name}: {busy.Report.Obstacle}"),
+                    CancellationToken.None);
             }
         }
     }

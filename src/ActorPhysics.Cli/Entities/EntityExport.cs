@@ -29,7 +29,9 @@ internal sealed class EntityExport(ByteString prefix)
         }
 
         string collections = withCollections > 0 ? $"; {withCollections} of them have maps or lists, which only an export from a backup has" : "";
-        await Console.Error.WriteLineAsync($"{Count} entities exported, without their timers{collections}");
+        await Console.Error.WriteLineAsync(
+            $"{Count} entities exported, without their timers{collections}",
+            CancellationToken.None);
     }
 
     /// <summary>Returns false if an entity was too large for a line.</summary>

@@ -15,8 +15,8 @@ internal static class ExploreProcess
         Mutant mutant = checkout.Mutants().SingleOrDefault(mutant => mutant.Name == name) ?? throw new ArgumentException($"there is no mutant '{name}' in tests/mutants");
         using TestBuild build = await TestBuild.CreateAsync(checkout, mutant, AppContext.BaseDirectory, cancellation);
         ChildOutcome outcome = await ChildProcess.RunAsync(build.PathOf(SimulateProcess.Command), arguments, Patience, cancellation);
-        await Console.Error.WriteAsync(outcome.Errors);
-        await output.WriteAsync(outcome.Output);
+        await Console.Error.WriteAsync(outcome.Errors, CancellationToken.None);
+        await output.WriteAsync(outcome.Output, CancellationToken.None);
         return outcome.ExitCode;
     }
 }

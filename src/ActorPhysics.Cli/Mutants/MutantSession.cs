@@ -31,7 +31,9 @@ internal static class MutantSession
         Dictionary<string, MutantReport> known = notes?.Read(mutants) ?? [];
         if (known.Count > 0)
         {
-            await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{known.Count} of {mutants.Count} are already in {plan.Notes}"));
+            await output.WriteLineAsync(
+                string.Create(CultureInfo.InvariantCulture, $"{known.Count} of {mutants.Count} are already in {plan.Notes}"),
+                CancellationToken.None);
         }
 
         RememberedKills? kills = plan.Remembers ? new RememberedKills(checkout.PathOf(RememberedKills.FileName)) : null;
@@ -52,11 +54,15 @@ internal static class MutantSession
         IReadOnlyList<MutantReport> reports = [.. mutants.Select(mutant => known[mutant.Name])];
         if (plan.IsComplete)
         {
-            await output.WriteLineAsync(MutantTable.Markdown(reports, plan.BaseSeeds, plan.MostSeeds));
+            await output.WriteLineAsync(
+                MutantTable.Markdown(reports, plan.BaseSeeds, plan.MostSeeds),
+                CancellationToken.None);
         }
 
         int passed = reports.Count(report => report.Passes);
-        await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{passed} of {reports.Count} mutants killed each time and diagnosed correctly"));
+        await output.WriteLineAsync(
+            string.Create(CultureInfo.InvariantCulture, $"{passed} of {reports.Count} mutants killed each time and diagnosed correctly"),
+            CancellationToken.None);
         return passed == reports.Count ? ExitCodes.Done : ExitCodes.Failed;
     }
 

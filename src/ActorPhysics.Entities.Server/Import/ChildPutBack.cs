@@ -58,7 +58,8 @@ internal sealed class ChildPutBack(EntityRepairer repairer, Action<EntityLine, b
         catch (Exception fault) when (fault is RefusedException { Kind: not RefusalKind.ImportPauseEnded } or EntityException)
         {
             await notes.WriteLineAsync(TerminalText.Escape(
-                $"check {line.Key.ToStringUtf8()}: the import has undone work of this child, and cannot put it back. {fault.Message}"))
+                $"check {line.Key.ToStringUtf8()}: the import has undone work of this child, and cannot put it back. {fault.Message}"),
+                CancellationToken.None)
                 .ConfigureAwait(false);
             return false;
         }

@@ -89,7 +89,9 @@ internal sealed class EntityImport(
             _skipping.Warn(notes);
             repeats.WarnIfPaused();
             string changed = repairer.IsDryRun ? "would change" : "changed";
-            await output.WriteLineAsync($"{_changed} {changed}, {_unchanged} unchanged, {_bad} refused")
+            await output.WriteLineAsync(
+                $"{_changed} {changed}, {_unchanged} unchanged, {_bad} refused",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
     }
@@ -167,7 +169,9 @@ internal sealed class EntityImport(
             return;
         }
 
-        await notes.WriteLineAsync($"trying {_blocked.Count} lines again, whose unique values were taken")
+        await notes.WriteLineAsync(
+            $"trying {_blocked.Count} lines again, whose unique values were taken",
+            CancellationToken.None)
             .ConfigureAwait(false);
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellation };
         await Parallel.ForEachAsync(_blocked.Keys, atOnce, async (number, token) =>
@@ -194,7 +198,9 @@ internal sealed class EntityImport(
         {
             if (!repairer.IsDryRun && done > 0 && done % StepsPerReport == 0)
             {
-                await notes.WriteLineAsync($"{_blocked.Count} lines still wait for their unique values")
+                await notes.WriteLineAsync(
+                    $"{_blocked.Count} lines still wait for their unique values",
+                    CancellationToken.None)
                     .ConfigureAwait(false);
             }
 

@@ -95,7 +95,8 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         {
             await notes.WriteLineAsync(
                 $"{_foreignLines} lines with messages or questions under way may be of another cluster, or from before a restore. Such "
-                + "messages are held where their receivers' states may have had them. See 'actorphysics outbox --dead'.")
+                + "messages are held where their receivers' states may have had them. See 'actorphysics outbox --dead'.",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
 
@@ -116,13 +117,13 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         {
             await notes.WriteLineAsync(
                 "An operator or a second run has ended the import's pause, so its entities may have missed or doubled each other's "
-                + "work. Run the import again.").ConfigureAwait(false);
+                + "work. Run the import again.", CancellationToken.None).ConfigureAwait(false);
         }
         else if (end == PauseEnd.Resumed && _putsBackSeveral && isPartial)
         {
             await notes.WriteLineAsync(
                 "The entities of refused lines are not put back, so their transfers with the others are undone on one side only. Correct them, "
-                + "and import the whole file again.").ConfigureAwait(false);
+                + "and import the whole file again.", CancellationToken.None).ConfigureAwait(false);
         }
         else if (end == PauseEnd.Resumed)
         {

@@ -34,7 +34,9 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
         if ((await new ShardPauses(caller, key).ChangeAsync(HoldIfPaused, cancellation)
             .ConfigureAwait(false)).Any(ImportMarks.HoldMessages))
         {
-            await notes.WriteLineAsync("The timers are paused, so the entity's messages to others wait until they resume.")
+            await notes.WriteLineAsync(
+                "The timers are paused, so the entity's messages to others wait until they resume.",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
     }
@@ -46,14 +48,17 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
             .ConfigureAwait(false)).Any(paused => paused.Exceptions.Contains($"{_markPrefix}0")))
         {
             await notes.WriteLineAsync(
-                "An import from a pipe began with the same line, and has not ended. This one ends its pause, so it must have all of its lines.")
+                "An import from a pipe began with the same line, and has not ended. This one ends its pause, so it must have all of its lines.",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
 
         PausedQueues[] shards = await _shards.ChangeAsync(Pause, cancellation).ConfigureAwait(false);
         if (IsOwn)
         {
-            await notes.WriteLineAsync("The timers of all entities are paused until the import ends.")
+            await notes.WriteLineAsync(
+                "The timers of all entities are paused until the import ends.",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
 
@@ -62,7 +67,8 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
         {
             await notes.WriteLineAsync(
                 "Messages from before the pause are still under way, as 'actorphysics outbox' shows. An entity of this import may get one "
-                + "ahead of its repeats. If that matters, run the import again once they have arrived.")
+                + "ahead of its repeats. If that matters, run the import again once they have arrived.",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
 
@@ -82,11 +88,14 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
         {
             await notes.WriteLineAsync(
                 "The timers stay paused for an import that began with another line, or has more lines. If that one no longer runs, finish it, "
-                + "or give it up with 'actorphysics outbox resume --timers'.").ConfigureAwait(false);
+                + "or give it up with 'actorphysics outbox resume --timers'.",
+                CancellationToken.None).ConfigureAwait(false);
         }
         else if (shards.Any(ImportMarks.HoldMessages))
         {
-            await notes.WriteLineAsync("The timers, and the messages of these entities, wait for 'actorphysics outbox resume --timers'.")
+            await notes.WriteLineAsync(
+                "The timers, and the messages of these entities, wait for 'actorphysics outbox resume --timers'.",
+                CancellationToken.None)
                 .ConfigureAwait(false);
         }
 

@@ -7,7 +7,7 @@ namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>
 /// Tells whether anybody has seen a task's exception. .NET keeps track of that, but publishes it only when the task is finalized, so this reads
-/// private fields. Its word that a failure was seen counts only if <see cref="IsReliable"/>.
+/// private fields. It can miss a task, so it only ever gives a further reason to abort.
 /// </summary>
 internal static class TaskObservation
 {
@@ -17,12 +17,6 @@ internal static class TaskObservation
     private static readonly ConcurrentDictionary<(Type Owner, string Name), FieldInfo?> Fields = new();
 
     private static readonly FieldInfo? RunningTask = typeof(Task).GetField("t_currentTask", BindingFlags.Static | BindingFlags.NonPublic);
-
-    /// <summary>
-    /// Whether it can follow a failure here. From .NET 11 on, the runtime can run async methods without the objects that this reads. Each
-    /// assembly chooses that for itself, so no probe of ours could vouch for the application's methods.
-    /// </summary>
-    public static bool IsReliable { get; } = Environment.Version.Major == 10 && RunningTask is not null && PassesProbe();
 
     /// <summary>The task whose delegate runs on this thread, as under <c>Task.Run</c>.</summary>
     public static Task? Running => RunningTask?.GetValue(null) as Task;
@@ -50,19 +44,6 @@ internal static class TaskObservation
 
         // These two pass a failure on before they complete.
         return reached.OfType<Task>().Where(each => !IsParallelWorker(each) && MethodOf(each)?.GetType().DeclaringType != typeof(Flow));
-    }
-
-    private static bool PassesProbe()
-    {
-        Task failed = Task.FromException(new InvalidOperationException());
-        bool knowsWhatIsSeen = HasUnseenFailure(failed) && failed.Exception is not null && !HasUnseenFailure(failed);
-
-        Task call = new TaskCompletionSource().Task;
-        Task[] methods = [PassOnAsync(call), PassOnAsync(call)];
-        Task all = Task.WhenAll(methods);
-        return knowsWhatIsSeen && WithDependents(call).ToHashSet().IsSupersetOf([.. methods, all]);
-
-        static async Task PassOnAsync(Task task) => await task.ConfigureAwait(false);
     }
 
     private static object? MethodOf(object task) => Read(task, "StateMachine");

@@ -5,8 +5,7 @@ using ActorPhysics.Entities.Flows;
 namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>Hands the results of calls to a transaction's body, and knows which of them the body has ignored. Thread-safe.</summary>
-/// <param name="followsFailures">Otherwise every failed call counts as ignored.</param>
-internal sealed class TransactionCalls(Flow body, bool followsFailures)
+internal sealed class TransactionCalls(Flow body)
 {
     // What this thread continues for a body: an async method, or a delegate that leads to one.
     [ThreadStatic]
@@ -107,10 +106,10 @@ internal sealed class TransactionCalls(Flow body, bool followsFailures)
                 ExceptionDispatchInfo.Throw(failed.Exception!.Flatten().InnerException ?? failed.Exception);
             }
 
-            if (!followsFailures && _firstFailure is { } failure)
+            if (_firstFailure is { } failure)
             {
                 throw new InvalidOperationException(
-                    $"A call has failed, and on .NET {Environment.Version} the transaction cannot tell whether its body has handled that. "
+                    "A call has failed, and the transaction cannot tell whether its body has handled that. "
                     + $"Nothing changed. To go on after a refusal, call {nameof(EntityRef.AskOrRefusalAsync)} in place of catching the exception.",
                     failure);
             }

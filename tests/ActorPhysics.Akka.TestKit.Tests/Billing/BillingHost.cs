@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net.Http.Json;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Entities;
 using Microsoft.AspNetCore.Mvc.Testing;

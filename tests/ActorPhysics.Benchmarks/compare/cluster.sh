@@ -15,7 +15,7 @@ publish() {
 }
 # A project's Release build, which runs on the JIT.
 build_release() { dotnet build -c Release -p:RunAnalyzers=false -v quiet "$repository/$1" >&2; }
-release() { echo "$repository/$1/bin/Release/net10.0/$2"; } # project program
+release() { echo "$repository/$1/bin/Release/net11.0/$2"; } # project program
 # The Native AOT build has no Akka.NET host.
 ours_with_akka=$(release src/ActorPhysics.Cli actorphysics)
 first_port=24791

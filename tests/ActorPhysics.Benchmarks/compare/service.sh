@@ -11,7 +11,7 @@
 #                          cold-deposits counts as the first warm-up.
 #   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
 #   ORLEANS_SERVER_GC=1    The server collector, with which Orleans is faster; 0 is the workstation collector.
-# Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, Node.js 22 for Restate, and the program temporal for Temporal.
+# Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, Node.js 26 for Restate, and the program temporal for Temporal.
 # The data lies in TMPDIR, and is kept after a failure.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

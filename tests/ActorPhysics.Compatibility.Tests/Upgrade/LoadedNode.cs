@@ -61,7 +61,7 @@ internal static class LoadedNode
             {
                 case "full load":
                     pace.Period = FullLoadInterval;
-                    await answers.WriteLineAsync("ok");
+                    await answers.WriteLineAsync("ok", CancellationToken.None);
                     break;
                 case "progress":
                     pace.Period = FullLoadInterval;
@@ -71,21 +71,25 @@ internal static class LoadedNode
                     }
 
                     pace.Period = LightLoadInterval;
-                    await answers.WriteLineAsync("ok");
+                    await answers.WriteLineAsync("ok", CancellationToken.None);
                     break;
                 case "outcomes":
                     await stopping.CancelAsync();
                     await load;
                     await client.CloseAsync(Patience);
-                    await answers.WriteLineAsync(string.Join(';', outcomes));
+                    await answers.WriteLineAsync(string.Join(';', outcomes), CancellationToken.None);
                     break;
 #if !BEFORE_ENTITIES
                 case var _ when line.Split(';') is ["entities", .. var calls]:
-                    await answers.WriteLineAsync(await EntityNode.AnswerAsync(EntityNode.ClientOf(node).WithTimeout(Patience), calls));
+                    await answers.WriteLineAsync(
+                        await EntityNode.AnswerAsync(EntityNode.ClientOf(node).WithTimeout(Patience), calls),
+                        CancellationToken.None);
                     break;
 #endif
                 default:
-                    await answers.WriteLineAsync(await ExecuteAsync(client, "version", TimeSpan.Parse(line, CultureInfo.InvariantCulture)));
+                    await answers.WriteLineAsync(
+                        await ExecuteAsync(client, "version", TimeSpan.Parse(line, CultureInfo.InvariantCulture)),
+                        CancellationToken.None);
                     break;
             }
         }
@@ -98,7 +102,7 @@ internal static class LoadedNode
             while (await pace.WaitForNextTickAsync(CancellationToken.None) && !stopping.IsCancellationRequested)
             {
                 string outcome = await ExecuteAsync(client, "add", TransactionTimeout);
-                await Console.Error.WriteLineAsync($"{DateTime.UtcNow:O} {outcome}");
+                await Console.Error.WriteLineAsync($"{DateTime.UtcNow:O} {outcome}", CancellationToken.None);
 
                 // A leader of release 0.1.0 may starve a transaction until its deadline.
                 if (outcome != nameof(TransactionFate.Aborted))

@@ -32,8 +32,6 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
 
     public static TheoryData<string> DetourNames => [.. Detours.Keys];
 
-    internal static bool MayCatchFailures => Environment.Version.Major == 10;
-
     private EntityClient Entities => node.Cluster.EntitiesOf(1);
 
     [Theory]
@@ -82,19 +80,17 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         {
             // WhenAny does not observe the failure.
             Exception unseen = await Assert.ThrowsAnyAsync<Exception>(() => TransactAsync(work => Task.WhenAny(work)));
-            Assert.IsType<RefusedException>(MayCatchFailures ? unseen : unseen.GetBaseException());
+            Assert.IsType<RefusedException>(unseen.GetBaseException());
             await AfterCatchAsync(TransactAsync(work => Assert.ThrowsAnyAsync<Exception>(() => work)));
         }
 
-        Assert.Equal(MayCatchFailures ? 10 : null, await CentsAsync());
+        Assert.Null(await CentsAsync());
     }
 
     [Fact]
-    public async Task Where_failures_cannot_be_followed_a_body_goes_on_only_after_a_refusal_that_is_a_value()
+    public async Task A_body_goes_on_only_after_a_refusal_that_is_a_value()
     {
-        EntityClient blind = Entities.WithoutReadFilters();
-        blind.FollowsFailures = false;
-        Task TransactAsync(Func<EntityRef, Task> debit) => blind.TransactAsync(async transaction =>
+        Task TransactAsync(Func<EntityRef, Task> debit) => Entities.TransactAsync(async transaction =>
         {
             await debit(transaction.Get<Wallet>("empty"));
             Assert.Equal((1, null), await transaction.Get<Wallet>(_id).AskOrRefusalAsync(new Add(1)));
@@ -106,7 +102,7 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         Assert.Null(await CentsAsync());
 
         await TransactAsync(async wallet => Assert.NotNull((await wallet.AskOrRefusalAsync(new Add(-1))).Refusal));
-        Assert.NotNull(await blind.Get<Wallet>(_id).AskOrRefusalAsync((object)new Add(-2)));
+        Assert.NotNull(await Entities.Get<Wallet>(_id).AskOrRefusalAsync((object)new Add(-2)));
         Assert.Equal(1, await CentsAsync());
     }
 
@@ -258,7 +254,7 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
             await transaction.Get<Wallet>(_id).AskAsync(new Add(7));
         }));
 
-        Assert.Equal(MayCatchFailures ? 7 : null, await CentsAsync());
+        Assert.Null(await CentsAsync());
 
         static async Task WaitForeverAsync()
         {
@@ -297,7 +293,7 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
             await wallet.AskAsync(new Add(7));
         }));
 
-        Assert.Equal(MayCatchFailures ? 7 : null, await CentsAsync());
+        Assert.Null(await CentsAsync());
     }
 
     [Fact]
@@ -418,15 +414,9 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         }
     }
 
-    /// <summary>A transaction whose body has caught a failure commits on .NET 10, and names the remedy on a later runtime.</summary>
+    /// <summary>A transaction whose body has caught a failure fails, and names the remedy.</summary>
     private static async Task AfterCatchAsync(Task transaction)
     {
-        if (MayCatchFailures)
-        {
-            await transaction;
-            return;
-        }
-
         InvalidOperationException abort = await Assert.ThrowsAsync<InvalidOperationException>(() => transaction);
         Assert.Contains(nameof(EntityRef.AskOrRefusalAsync), abort.Message, StringComparison.Ordinal);
     }

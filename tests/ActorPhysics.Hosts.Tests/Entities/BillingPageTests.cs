@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Http.Json;
 using ActorPhysics.Hosts.Tests.Dashboard;
 using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;

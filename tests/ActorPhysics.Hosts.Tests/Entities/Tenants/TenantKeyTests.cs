@@ -148,14 +148,7 @@ public sealed class TenantKeyTests(Books books)
 
         Assert.Equal("not yours", await TransactAsync("tenant=acme user=eve", "acme"));
         Assert.Equal("not yours", await TryAsync("tenant=acme user=eve", TakeRefusalInBodyAsync));
-        if (AsyncTransactionTests.MayCatchFailures)
-        {
-            Assert.Equal("not yours", await TryAsync("tenant=acme user=eve", CatchRefusalInBodyAsync));
-        }
-
         Assert.Equal("acme has 10", await TransactAsync("tenant=acme user=ann", "acme"));
-
-        Task<string> CatchRefusalInBodyAsync() => _entities.TransactAsync(_key, new Book(5), each => TryAsync("", () => BookAsync(each, "acme")));
 
         Task<string> TakeRefusalInBodyAsync() => _entities.TransactAsync(
             _key, new Book(5), async each => (await each.Get("ledger", $"acme:{_key}").AskOrRefusalAsync(new Book(5))).Refusal!.Message);
