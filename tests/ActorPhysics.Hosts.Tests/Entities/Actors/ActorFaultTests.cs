@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities;
 using ActorPhysics.Testing;
 using Akka.Actor;
 
@@ -39,7 +40,11 @@ public sealed class ActorFaultTests
     [Fact]
     public async Task The_other_nodes_keep_the_quorum_for_told_messages_if_their_stop_begins_first()
     {
-        await using HostCluster cluster = await EntityCluster.New(Host.Akka).StartAsync();
+        // The clusters of these tests have no drain, unlike those of users.
+        await using HostCluster cluster = await new HostCluster(Host.Akka, 3, "effects.drain-timeout = 2 m")
+        {
+            Machines = (_, machines) => machines.AddEntity<Wallet>("wallet"),
+        }.StartAsync();
         IActorRef wallet = WalletOn(cluster, node: 1);
         await wallet.Ask<long>(new Add(0), Eventually.Patience);
         for (int count = 0; count < 10 * Messages; count++)
