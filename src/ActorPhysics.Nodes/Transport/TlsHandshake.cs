@@ -42,7 +42,7 @@ internal static class TlsHandshake
     {
         DateTime? expiry = null;
         SslClientAuthenticationOptions options = OptionsFor(credentials.Current, expectedName, matchHost: false, end => expiry = end);
-        await stream.AuthenticateAsClientAsync(options).ConfigureAwait(false);
+        await TlsPolicy.AuthenticateAsync(stream, options, CancellationToken.None).ConfigureAwait(false);
         PeerCertificate peer = PeerOf(stream, expiry);
         return peer.Proves(expectedName)
             ? peer

@@ -36,7 +36,8 @@ internal static class Dialer
 
         return tls is null
             ? new NetworkStream(socket, ownsSocket: true)
-            : await SecureAsync(socket, stream => stream.AuthenticateAsClientAsync(tls, cancellation)).ConfigureAwait(false);
+            : await SecureAsync(socket, stream => TlsPolicy.AuthenticateAsync(stream, tls, cancellation))
+                .ConfigureAwait(false);
     }
 
     /// <summary>Each address gets a head start over the next, so that one that drops packets does not use up the time of all.</summary>

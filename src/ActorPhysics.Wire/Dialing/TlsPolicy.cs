@@ -26,6 +26,21 @@ internal static class TlsPolicy
         },
     };
 
+    /// <summary>The handshake under options from <see cref="ForDialing"/>.</summary>
+    /// <exception cref="AuthenticationException">Its message says what is wrong with the peer's certificate.</exception>
+    public static async Task AuthenticateAsync(
+        SslStream stream, SslClientAuthenticationOptions options, CancellationToken cancellation)
+    {
+        try
+        {
+            await stream.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
+        }
+        catch (AuthenticationException wrapper) when (wrapper.InnerException is AuthenticationException reason)
+        {
+            throw new AuthenticationException(reason.Message, wrapper);
+        }
+    }
+
     /// <summary>Options for an incoming connection.</summary>
     /// <param name="judge">Gets the problem with the peer's certificate, or null, and the time when its chain expires. It says whether the handshake goes on.</param>
     public static SslServerAuthenticationOptions ForAccepting(SslStreamCertificateContext own, X509Certificate2Collection authorities, bool requireCertificate, Func<string?, DateTime?, bool> judge) => new()
