@@ -95,6 +95,9 @@ public sealed class ReleasedKilledTests : IDisposable
         string export = Path.Combine(_folder, KilledSet.ExportFile);
         await tool.RunAsync("entities", "import", export, "--force", "--nodes", node.ClientAddress, "--timeout", "2m");
 
+        // An import holds the messages of work that was due over a day ago, and the data set gets older.
+        await ForceUntilAsync(
+            node, "due over a day ago", async () => await Bank.BalancesAsync(node.Entities) == Bank.FinalBalances);
         await FinishBankAsync(node, quickFee: "reader: quick-fee");
         Assert.Equal(_firstKeys["quick-fee"], _provider.Keys["quick-fee"]);
     }
@@ -130,7 +133,8 @@ public sealed class ReleasedKilledTests : IDisposable
             letter.Reason.Contains("Held:", StringComparison.Ordinal));
         Assert.Empty(_provider.Attempts.Intersect(Instalments, StringComparer.Ordinal));
 
-        await ForceHeldCallsAsync(node);
+        await ForceUntilAsync(
+            node, "Held:", async () => (await Bank.SubscriptionAsync(entities)).Paid.Count >= Subscription.Instalments);
 
         // A timer that goes on here gets a record of the periods that it has missed since the data was written.
         await EntityContents.UntilAsync(async () => (await OutboxesAsync(node)).SelectMany(page => page.Queues)
@@ -145,15 +149,15 @@ public sealed class ReleasedKilledTests : IDisposable
         Assert.Equal(_firstKeys["instalment-1"], _provider.Keys["instalment-1"]);
     }
 
-    private static async Task ForceHeldCallsAsync(WorkNode node)
+    private static async Task ForceUntilAsync(WorkNode node, string reason, Func<Task<bool>> isDone)
     {
-        var held = new DeadLetterFilter { Reason = "Held:" };
+        var held = new DeadLetterFilter { Reason = reason };
         OutboxClient[] outboxes =
             [.. (await node.DescribeAsync()).Map.Shards.Select(shard => new OutboxClient(node.Client, shard.Group))];
         await EntityContents.UntilAsync(async () =>
         {
             await Task.WhenAll(outboxes.Select(outbox => outbox.RequeueMatchingAsync(held, force: true)));
-            return (await Bank.SubscriptionAsync(node.Entities)).Paid.Count >= Subscription.Instalments;
+            return await isDone();
         });
     }
 
