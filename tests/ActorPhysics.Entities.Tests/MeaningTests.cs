@@ -209,7 +209,13 @@ public sealed class MeaningTests
         public class Own : JsonConverter<string>
         {
             public int Size;
-            public override string Read(ref Utf8JsonReader r, Type t, JsonSerializerOptions o) { return r.GetString().{{method}}()[Size..]; }
+            public override string Read(ref Utf8JsonReader r, Type t, JsonSerializerOptions o)
+            {
+                // The stamp of 0.4.0 is that of this IL, which compilers made of [Size..] then.
+                string text = r.GetString().{{method}}();
+                int size = Size;
+                return text.Substring(size, text.Length - size);
+            }
             public override void Write(Utf8JsonWriter w, string value, JsonSerializerOptions o) { w.WriteStringValue(value); }
         }
         """;

@@ -56,7 +56,8 @@ public sealed class ContextResolver : IJsonTypeInfoResolver
 
         foreach (JsonPropertyInfo property in info?.Properties ?? [])
         {
-            // Generated code overwrites the initial value of an init-only property that a document lacks.
+            // Code that was generated before .NET 11 overwrites the initial value of an init-only property that a
+            // document lacks.
             property.IsRequired |= property.AssociatedParameter is { IsMemberInitializer: true } && HasInitialValue(info!, property);
         }
 

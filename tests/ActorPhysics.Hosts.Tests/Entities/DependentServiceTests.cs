@@ -54,7 +54,10 @@ public sealed class DependentServiceTests
         await using var service = new OneNodeService(
             "memory", (_, _) => { }, more: physics => physics.ConfigureMachines((_, services) => services.GetRequiredService<EntityClient>()));
 
-        Assert.Matches("ConfigureMachines.*EntityClient", Assert.Throws<PhysicsConfigurationException>(() => service.Entities).Message);
+        PhysicsConfigurationException refusal =
+            await Assert.ThrowsAsync<PhysicsConfigurationException>(() => service.App.StartAsync());
+
+        Assert.Matches("ConfigureMachines.*EntityClient", refusal.Message);
     }
 
     public sealed class Till(EntityClient entities)

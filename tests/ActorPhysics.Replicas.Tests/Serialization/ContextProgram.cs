@@ -31,6 +31,7 @@ internal static partial class ContextProgram
             Store(json, new Settings { Retries = 0 }),
             Store(json, BigInteger.Pow(10, 30)),
             Read<Settings>(json, """{"retries":1}"""),
+            Read<Settings>(json, "{}"),
             Read<Shape>(json, """{"$type":"dot","extra":1}"""),
             Read<Order>(json, """{"cents":5,"fax":"1"}"""),
             Send(json, new Order(5)),
@@ -45,7 +46,6 @@ internal static partial class ContextProgram
         Store(json, (1L, "a")),
         Store(json, default(ImmutableArray<Point>)),
         Store(json, Enumerable.Repeat(new Cell(), 2).ToArray()),
-        Read<Settings>(json, "{}"),
     ];
 
     public static StateMachineDefinition Define<T>(JsonSerializerContext? json, T initial) =>

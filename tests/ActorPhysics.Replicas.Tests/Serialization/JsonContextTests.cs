@@ -32,8 +32,7 @@ public sealed class JsonContextTests
             stack => Assert.EndsWith("Use a list.", stack, StringComparison.Ordinal),
             tuple => Assert.Contains("use a record", tuple, StringComparison.Ordinal),
             array => Assert.StartsWith("refused", array, StringComparison.Ordinal),
-            shared => Assert.Contains("cannot be shared objects", shared, StringComparison.Ordinal),
-            absent => Assert.Equal("The payload is no JSON of Settings. Settings needs the member 'retries'.", absent));
+            shared => Assert.Contains("cannot be shared objects", shared, StringComparison.Ordinal));
     }
 
     [Fact]

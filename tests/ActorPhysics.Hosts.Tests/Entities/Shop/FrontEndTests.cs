@@ -31,7 +31,7 @@ public sealed class FrontEndTests
             EntityRef anna = transaction.Get("customer", "a");
             string stored = await anna.AskAsync(new Reveal("last line"));
             await anna.AskAsync(new Rename("Anne"));
-            await Assert.ThrowsAsync<RefusedException>(() => anna.AskAsync(new Rename("bad")));
+            Assert.NotNull((await anna.AskOrRefusalAsync(new Rename("bad"))).Refusal);
             long lines = await anna.AskAsync(new Note(From: 0, Count: 1, NumberedLines: 2));
             return $"{stored} {lines} {await anna.AskAsync(new Reveal("last line"))} {await anna.AskAsync(new Reveal("tenant"))}";
         });
