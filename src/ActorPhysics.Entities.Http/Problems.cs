@@ -38,7 +38,11 @@ internal static partial class Problems
     };
 
     /// <param name="afterEffects">Whether an earlier call of the request may have changed something.</param>
-    public static Task WriteAsync(HttpContext http, RequestException failure, bool afterEffects)
+    public static Task WriteAsync(HttpContext http, RequestException failure, bool afterEffects) =>
+        SetHeaders(http, failure, afterEffects).ExecuteAsync(http);
+
+    /// <summary>Sets the status too, and returns the body that belongs to it.</summary>
+    public static IResult SetHeaders(HttpContext http, RequestException failure, bool afterEffects)
     {
         // What holds the key may be an earlier run of this very request.
         bool isKeyReused = failure is EntityException { Failure: EntityFailure.KeyReused };
@@ -50,11 +54,11 @@ internal static partial class Problems
             RequestFailed(loggers.CreateLogger("ActorPhysics.Http"), failure, http.Request.Path);
         }
 
+        http.Response.StatusCode = status;
         http.Response.Headers.RetryAfter = status == StatusCodes.Status503ServiceUnavailable ? "1" : null;
         http.Response.Headers[EffectHeaders.KeyReused] = isKeyReused ? "true" : null;
         return TypedResults
-            .Problem(detail, statusCode: status, extensions: [new("mayHaveTakenEffect", mayHaveTakenEffect)])
-            .ExecuteAsync(http);
+            .Problem(detail, statusCode: status, extensions: [new("mayHaveTakenEffect", mayHaveTakenEffect)]);
     }
 
     private static (int Status, string Detail) ProblemOf(RequestException failure, bool mayHaveTakenEffect) =>

@@ -93,53 +93,69 @@ internal sealed class RequestScope : KeyScope
     /// </summary>
     private async Task CheckAnswerAsync(HttpContext http, RequestDelegate next)
     {
-        RequestException? replacement = null;
+        Task<RequestException?>? objection = null;
         IHttpResponseBodyFeature original = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
-        var response =
-            new CheckedResponse(original, () => HasRead && IsFinalRefusal(http.Response.StatusCode), MayStandAsync);
+        var response = new CheckedResponse(original, NeedsCheck, MayStandAsync);
+        http.Response.OnStarting(CorrectLateStatusAsync);
         http.Features.Set<IHttpResponseBodyFeature>(response);
-        try
-        {
-            await next(http).ConfigureAwait(false);
-            await response.ChooseAsync().ConfigureAwait(false);
-        }
-        finally
-        {
-            http.Features.Set(original);
-        }
 
-        if (replacement is not null)
-        {
-            http.Response.Clear();
-            await Problems.WriteAsync(http, replacement, afterEffects: true).ConfigureAwait(false);
-        }
-        else if (HasRead && http.Response.StatusCode < StatusCodes.Status400BadRequest)
+        // After an exception the check stays in place, for whichever handler writes the response.
+        await next(http).ConfigureAwait(false);
+        await response.ChooseAsync().ConfigureAwait(false);
+        http.Features.Set(original);
+        if (HasRead && http.Response.StatusCode < StatusCodes.Status400BadRequest)
         {
             // The check is for the log alone, so the client does not wait for it.
             http.Response.OnCompleted(ReportMissedChangeAsync);
         }
 
+        bool NeedsCheck() => HasRead && IsFinalRefusal(http.Response.StatusCode);
+
+        Task<RequestException?> ObjectionAsync() => objection ??= FindObjectionAsync(http.Response.StatusCode);
+
         async Task<bool> MayStandAsync()
         {
-            // A caller who lacks a right may get it, and a GET is repeated in order to get another answer.
-            bool closesKey = !_isSafe && http.Response.StatusCode
-                is not (StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden);
-            try
+            if (await ObjectionAsync().ConfigureAwait(false) is not { } failure)
             {
-                if (await MissesChangeAsync(closesKey).ConfigureAwait(false))
-                {
-                    replacement = new EntityException(
-                        EntityFailure.KeyReused,
-                        "An earlier request with this Idempotency-Key has taken effect, or may have, "
-                        + "and this one would be refused.");
-                }
-            }
-            catch (Exception fault) when (Problems.AsFailure(fault) is { } failure)
-            {
-                replacement = failure;
+                return true;
             }
 
-            return replacement is null;
+            IHttpResponseBodyFeature? innermost = http.Features.Get<IHttpResponseBodyFeature>();
+            http.Features.Set(original);
+            http.Response.Clear();
+            await Problems.WriteAsync(http, failure, afterEffects: true).ConfigureAwait(false);
+            http.Features.Set(innermost);
+            return false;
+        }
+
+        // A status that is set after the first bytes comes too late to replace those.
+        async Task CorrectLateStatusAsync()
+        {
+            if (NeedsCheck() && await ObjectionAsync().ConfigureAwait(false) is { } failure)
+            {
+                Problems.SetHeaders(http, failure, afterEffects: true);
+            }
+        }
+    }
+
+    /// <summary>Null if a refusal with this status may stand.</summary>
+    private async Task<RequestException?> FindObjectionAsync(int status)
+    {
+        // A caller who lacks a right may get it, and a GET is repeated in order to get another answer.
+        bool closesKey =
+            !_isSafe && status is not (StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden);
+        try
+        {
+            return await MissesChangeAsync(closesKey).ConfigureAwait(false)
+                ? new EntityException(
+                    EntityFailure.KeyReused,
+                    "An earlier request with this Idempotency-Key has taken effect, or may have, "
+                    + "and this one would be refused.")
+                : null;
+        }
+        catch (Exception fault) when (Problems.AsFailure(fault) is { } failure)
+        {
+            return failure;
         }
     }
 
