@@ -12,7 +12,7 @@ namespace ActorPhysics.Entities.Transactions;
 internal static class TaskObservation
 {
     // The fields that lead from a task, through the wrappers of its continuations, to the tasks that wait for it.
-    private static readonly string[] Links = ["m_continuationObject", "m_action", "_continuation"];
+    private static readonly string[] Links = ["m_continuationObject", "m_action", "_continuation", "RuntimeAsyncTask"];
 
     private static readonly ConcurrentDictionary<(Type Owner, string Name), FieldInfo?> Fields = new();
 
@@ -36,23 +36,15 @@ internal static class TaskObservation
             {
                 Delegate action => [action.Target],
                 List<object?> several => CopyOf(several),
-                Task when IsParallelWorker(current) => [LoopOf(MethodOf(current))?.Task],
                 _ => [.. Links.Select(link => Read(current, link))],
             };
             reached.AddRange([.. next.OfType<object>().Where(each => !reached.Contains(each))]);
         }
 
-        // These two pass a failure on before they complete.
-        return reached.OfType<Task>().Where(each => !IsParallelWorker(each) && MethodOf(each)?.GetType().DeclaringType != typeof(Flow));
+        // A method of the flow passes a failure on before it completes.
+        return reached.OfType<Task>()
+            .Where(each => Read(each, "StateMachine")?.GetType().DeclaringType != typeof(Flow));
     }
-
-    private static object? MethodOf(object task) => Read(task, "StateMachine");
-
-    private static bool IsParallelWorker(object task) => MethodOf(task)?.GetType().Assembly == typeof(Parallel).Assembly;
-
-    /// <summary>A worker of <c>Parallel.ForEachAsync</c> catches the exception, and hands it to the loop's task.</summary>
-    private static TaskCompletionSource? LoopOf(object? worker) => worker?.GetType().GetFields(TypeShape.Declared)
-        .Select(field => field.GetValue(worker)).OfType<TaskCompletionSource>().FirstOrDefault();
 
     /// <summary>A task locks the list of its continuations to change it.</summary>
     private static object?[] CopyOf(List<object?> continuations)

@@ -198,6 +198,30 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         }
     }
 
+    /// <summary>The loop is compiled with runtime-async, like all of .NET's own methods.</summary>
+    [Fact]
+    public async Task A_loop_that_is_between_two_calls_undoes_the_transaction()
+    {
+        var debited = new TaskCompletionSource();
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Entities.TransactAsync(async transaction =>
+        {
+            _ = Parallel.ForAsync(0, 2, new ParallelOptions { MaxDegreeOfParallelism = 1 }, async (step, _) =>
+            {
+                if (step == 1)
+                {
+                    debited.SetResult();
+                    await UntilBodyEndsAsync(transaction);
+                }
+
+                await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+            });
+            await debited.Task;
+        }));
+
+        Assert.Null(await CentsAsync());
+    }
+
     [Fact]
     public async Task A_task_that_only_follows_a_call_is_waited_for()
     {
