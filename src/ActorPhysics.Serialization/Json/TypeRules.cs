@@ -77,6 +77,9 @@ internal static class TypeRules
     {
         ShapeKind.Converted => null,
         _ when !allowsHashOrder && (PayloadOptions.IsHashOrdered(shape.Type) || shape.Type == typeof(Hashtable)) => PayloadOptions.HashOrderProblem,
+        _ when shape.Info is { Kind: JsonTypeInfoKind.Union } =>
+            "a union, whose case JSON does not record. Give it a [JsonConverter], or use a base type "
+            + "with [JsonDerivedType(typeof(Subtype), \"name\")] for each case.",
         ShapeKind.Unsupported => $"which JSON cannot hold. {Remedy}",
         ShapeKind.Enumerable when !shape.Type.IsArray && !CanRead(shape) => "a collection that cannot be rebuilt. Use a list, an array or a sorted collection.",
         ShapeKind.Object when shape.Type.IsAbstract => shape.IsConstructible || HasNamedSubtypes(shape) ? null

@@ -150,6 +150,7 @@ public sealed class ClassRoundTripTests
         Refused<Animal>(new Dog("rex", 3), "[JsonDerivedType(typeof(Dog)");
         Refused<Figure>(new Blob(), "[JsonDerivedType(typeof(Blob)");
         Refused<IComparable>(5, "names no subtypes");
+        Refused<Count>(5, "a union, whose case JSON does not record");
         Refused<(object, int)>((new Animal("rex"), 1), "Declare it as Animal");
         Refused<List<int>>(new Basket(), "Declare it as Basket");
         Refused<ICollection<int>>(new SortedSet<int>(), "Declare it as SortedSet");
@@ -195,6 +196,8 @@ public sealed class ClassRoundTripTests
         string message = Assert.Throws<NotSupportedException>(() => send(new Holder<T>(value))).Message;
         Assert.True(message.Contains(".content", StringComparison.OrdinalIgnoreCase) && message.Contains(remedy, StringComparison.Ordinal), message);
     });
+
+    private union Count(int, long);
 
     private sealed class Grown(int start)
     {
