@@ -24,7 +24,6 @@ using ActorPhysics.Entities.Server;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes;
 using ActorPhysics.Nodes.Backup.Archive;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Nodes.Storage;
 using ActorPhysics.Wire.Machines;

@@ -5,7 +5,6 @@ using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Http.Dashboard;
 using ActorPhysics.Nodes;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Transport;
 using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Requests;

@@ -1,6 +1,6 @@
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;

@@ -7,7 +7,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Testing;
 using Akka.Event;

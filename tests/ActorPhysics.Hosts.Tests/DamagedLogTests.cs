@@ -3,6 +3,7 @@ using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Entities.People;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;

@@ -4,7 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 

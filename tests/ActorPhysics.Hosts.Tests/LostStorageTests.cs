@@ -4,7 +4,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Escrow;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Testing;
 using Microsoft.Data.Sqlite;

@@ -4,7 +4,7 @@ using ActorPhysics.Client.Membership;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;

@@ -6,7 +6,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using static ActorPhysics.Hosts.Tests.HostCluster;

@@ -2,6 +2,7 @@ using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;

@@ -1,7 +1,7 @@
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Entities.Shop;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 

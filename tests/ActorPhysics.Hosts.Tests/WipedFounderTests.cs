@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;

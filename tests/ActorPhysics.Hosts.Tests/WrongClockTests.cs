@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;

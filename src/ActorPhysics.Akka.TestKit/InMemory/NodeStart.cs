@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using ActorPhysics.Entities.Server.Testing;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;

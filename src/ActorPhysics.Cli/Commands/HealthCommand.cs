@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.ControlPlane;

@@ -20,7 +20,7 @@ public sealed record ConfigurationError(SourceLocation Location, string Key, str
 /// A configuration could not be used. It carries every mistake found, so that a file is repaired in one round instead of one
 /// round per mistake.
 /// </summary>
-internal sealed class ConfigurationException : Exception
+public sealed class ConfigurationException : Exception
 {
     // A file of a million unknown keys must not become a message of a hundred megabytes.
     private const int ErrorsShown = 100;

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Fitness;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Wire.Requests;

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 

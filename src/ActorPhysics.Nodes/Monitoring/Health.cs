@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Fitness;
+using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
-namespace ActorPhysics.Nodes.Monitoring;
+namespace ActorPhysics.Hosting.Monitoring;
 
 /// <summary>From best to worst.</summary>
-internal enum HealthLevel
+public enum HealthLevel
 {
     Healthy,
 
@@ -19,60 +20,15 @@ internal enum HealthLevel
     Unhealthy,
 }
 
-internal readonly record struct HealthProblem(HealthLevel Level, string Description)
+public readonly record struct HealthProblem(HealthLevel Level, string Description)
 {
     internal ProblemKind Kind { get; init; }
     internal NodeId Node { get; init; }
     internal GroupId Group { get; init; }
 }
 
-/// <summary>The problems that other code tells apart.</summary>
-internal enum ProblemKind
-{
-    Other,
-    SilentNode,
-    SilentGroup,
-    Starting,
-    Stopped,
-
-    /// <summary>A group has no leader, because a command halted all its replicas.</summary>
-    PoisonedGroup,
-    Repairing,
-    FullDisk,
-    NoRoomOnQuorum,
-    Quota,
-    OutOfSync,
-    BelowMinInSync,
-    Warning,
-    ClusterSplit,
-    NotServing,
-    FoundedTwice,
-    WrongClock,
-    SlowNode,
-    StalledNode,
-    StalledQuorum,
-
-    /// <summary>Owed work is late, given up or paused. Nodes and replicas are not at fault.</summary>
-    Backlog,
-
-    /// <summary>A group has fewer copies than it should, and the nodes could hold more.</summary>
-    MissingCopies,
-
-    /// <summary>A group has one copy by choice, in a cluster of several nodes.</summary>
-    SingleCopy,
-
-    /// <summary>Work of an entity is not run, because it ends the process.</summary>
-    SetAside,
-
-    /// <summary>Continuous backup fails, or is behind.</summary>
-    Archive,
-
-    /// <summary>A consumer or a projection of events keeps failing, or hangs.</summary>
-    StalledConsumer,
-}
-
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
-internal sealed class Health
+public sealed class Health
 {
     private const int MaxProblemsInText = 20;
 

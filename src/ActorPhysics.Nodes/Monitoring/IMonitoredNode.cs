@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Requests;
 

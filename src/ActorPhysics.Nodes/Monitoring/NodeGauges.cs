@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Fitness;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Loops;
 using ActorPhysics.Wire.Requests;
 

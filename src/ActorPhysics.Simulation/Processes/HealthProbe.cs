@@ -1,5 +1,6 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.World;

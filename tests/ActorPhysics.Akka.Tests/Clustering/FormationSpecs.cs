@@ -1,6 +1,6 @@
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Tests.Configuration;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;

@@ -2,7 +2,7 @@ using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Leases;
 using ActorPhysics.Akka.Plugins;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;

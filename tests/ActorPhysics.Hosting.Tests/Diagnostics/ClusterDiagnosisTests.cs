@@ -4,8 +4,8 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Diagnostics;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Requests;
 

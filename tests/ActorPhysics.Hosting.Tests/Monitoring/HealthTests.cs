@@ -1,6 +1,6 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Tests.Nodes;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 

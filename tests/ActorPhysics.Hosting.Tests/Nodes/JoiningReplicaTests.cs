@@ -1,8 +1,8 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Tests.Loops;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Testing;

@@ -1,8 +1,8 @@
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Backup.Archive;
 using ActorPhysics.Nodes.Backup.Stores;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;

@@ -1,7 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Testing;
 

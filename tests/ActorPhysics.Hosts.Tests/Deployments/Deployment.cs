@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Bft;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 

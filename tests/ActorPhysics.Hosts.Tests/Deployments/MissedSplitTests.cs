@@ -5,7 +5,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using static ActorPhysics.Hosts.Tests.HostCluster;

@@ -1,5 +1,5 @@
 using ActorPhysics.Cli.Tests;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;

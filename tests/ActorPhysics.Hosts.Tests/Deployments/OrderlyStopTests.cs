@@ -1,5 +1,5 @@
 using ActorPhysics.Client;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;

@@ -4,7 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Nodes.Monitoring;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.TestKit;
 using ActorPhysics.Testing;

@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Groups;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Simulation.Plans;

@@ -1,6 +1,6 @@
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Groups;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;

@@ -5,6 +5,7 @@ using ActorPhysics.Client.Streams;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Events;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
