@@ -7,6 +7,14 @@ namespace ActorPhysics.Entities.Tests;
 public sealed class ComparerTests
 {
     [Fact]
+    public void An_empty_set_keeps_the_default_comparer_when_its_setter_becomes_private()
+    {
+        string stored = After<OpenTags>(state => state.Tags = []);
+
+        Assert.Same(EqualityComparer<string>.Default, Read<ClosedTags>(stored).Tags.Comparer);
+    }
+
+    [Fact]
     public void A_comparer_may_read_the_other_members()
     {
         Leaderboard copy = Read<Leaderboard>(After<Leaderboard>(state => state.Add("c", 5), After<Leaderboard>(state =>
@@ -58,6 +66,16 @@ public sealed class ComparerTests
         copy.Add("b");
 
         Assert.Equal(2, copy.View.Count);
+    }
+
+    public sealed class OpenTags
+    {
+        public HashSet<string> Tags { get; set; } = new(StringComparer.OrdinalIgnoreCase);
+    }
+
+    public sealed class ClosedTags
+    {
+        public HashSet<string> Tags { get; private set; } = new(StringComparer.OrdinalIgnoreCase);
     }
 
     public sealed class Catalog

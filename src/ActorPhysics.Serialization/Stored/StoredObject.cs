@@ -14,6 +14,7 @@ internal sealed class StoredObject : StoredType
     private readonly StoredProperty[] _written;
     private readonly StoredProperty[] _accessors;
     private readonly UnstoredFields _unstored;
+    private readonly Lazy<bool> _startsWithComparer;
 
     public StoredObject(StoredTypes types, Layout layout)
     {
@@ -30,6 +31,7 @@ internal sealed class StoredObject : StoredType
         HasSetters = Properties.Any(each => each.Setter is not null);
         HasFieldsBesideAccessors = _accessors.Any(accessor => _written.Any(accessor.IsSetterUsing));
         _unstored = new UnstoredFields(this);
+        _startsWithComparer = new(StartsWithComparer, LazyThreadSafetyMode.PublicationOnly);
 
         bool storesAllFields = Shape.Fields.All(field => Properties.Any(each => each.Field == field));
         IsOnlyData = storesAllFields && Shape.Ignored is [];
@@ -138,6 +140,20 @@ internal sealed class StoredObject : StoredType
 
     private static bool HasItems(StoredProperty property) => CollectionKind.Of(property.Member.Type) is not null;
 
+    /// <summary>
+    /// Such an object needs a trailer. Without one, a build in which the member has no public setter would keep an
+    /// initial collection with the same items, and so its comparer. See <see cref="Upgrade.PlainDocuments"/>.
+    /// </summary>
+    private bool StartsWithComparer()
+    {
+        bool found = false;
+        _ = RoundTrip.Attempt(() => found = Factory.Parameters is [] && Properties.Any(each =>
+            each is { Field.Field: { } field, Value: StoredCollection { MayHaveComparer: true } collection }
+            && field.GetValue(Factory.Twin) is { } initial
+            && collection.ComparerOf(initial) is { } comparer && !Comparers.IsCustom(comparer)));
+        return found;
+    }
+
     private StoredObject WriteSubtype(Utf8JsonWriter writer, Type type)
     {
         object? discriminator = Array.Find(Layout.Subtypes, each => each.Layout.Shape.Type == type).Discriminator;
@@ -172,6 +188,7 @@ internal sealed class StoredObject : StoredType
         if (context.Role == JsonRole.State)
         {
             _unstored.RequireInitial(owner);
+            context.IsExtended |= _startsWithComparer.Value;
         }
 
         if (Steps.Latest > 0 && !context.IsCanonical)
