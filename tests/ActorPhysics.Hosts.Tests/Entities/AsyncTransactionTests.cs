@@ -206,7 +206,7 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => Entities.TransactAsync(async transaction =>
         {
-            _ = Parallel.ForAsync(0, 2, new ParallelOptions { MaxDegreeOfParallelism = 1 }, async (step, _) =>
+            _ = Parallel.ForAsync(0, 2, new ParallelOptions { MaxDegreeOfParallelism = 1 }, async (step, stop) =>
             {
                 if (step == 1)
                 {
@@ -214,7 +214,7 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
                     await UntilBodyEndsAsync(transaction);
                 }
 
-                await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+                await transaction.Get<Wallet>(_id).AskAsync(new Add(1), cancellation: stop);
             });
             await debited.Task;
         }));
