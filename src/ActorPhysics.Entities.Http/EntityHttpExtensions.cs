@@ -85,6 +85,6 @@ public static class EntityHttpExtensions
             app.Use(next => new AdmissionMiddleware(next, options.WaitBudget, TimeProvider.System).InvokeAsync);
         }
 
-        return app.Use(Problems.ExplainFailuresAsync).Use(RequestScope.InvokeAsync);
+        return app.Use(RequestScope.InvokeAsync).Use(Problems.ExplainFailuresAsync);
     }
 }
