@@ -20,7 +20,11 @@ public sealed class ActorFaultTests
     [InlineData(3)]
     public async Task An_orderly_stop_of_all_nodes_stores_the_told_messages_in_few_commits(int nodes)
     {
-        await using HostCluster cluster = await EntityCluster.New(Host.Akka, nodes: nodes).StartAsync();
+        // This is the default. The clusters of these tests have no drain, so their nodes would not wait for each other.
+        await using HostCluster cluster = await new HostCluster(Host.Akka, nodes, "effects.drain-timeout = 20 s")
+        {
+            Machines = (_, machines) => machines.AddEntity<Wallet>("wallet"),
+        }.StartAsync();
         IActorRef wallet = WalletOn(cluster, node: 1);
         await wallet.Ask<long>(new Add(0), Eventually.Patience);
         ulong entries = await EntriesAsync(cluster);
