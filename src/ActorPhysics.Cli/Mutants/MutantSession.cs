@@ -31,9 +31,8 @@ internal static class MutantSession
         Dictionary<string, MutantReport> known = notes?.Read(mutants) ?? [];
         if (known.Count > 0)
         {
-            await output.WriteLineAsync(
-                string.Create(CultureInfo.InvariantCulture, $"{known.Count} of {mutants.Count} are already in {plan.Notes}"),
-                CancellationToken.None);
+            string skipped = $"{known.Count} of {mutants.Count} are already in {plan.Notes}";
+            await output.WriteLineAsync(skipped, CancellationToken.None);
         }
 
         RememberedKills? kills = plan.Remembers ? new RememberedKills(checkout.PathOf(RememberedKills.FileName)) : null;
@@ -60,9 +59,8 @@ internal static class MutantSession
         }
 
         int passed = reports.Count(report => report.Passes);
-        await output.WriteLineAsync(
-            string.Create(CultureInfo.InvariantCulture, $"{passed} of {reports.Count} mutants killed each time and diagnosed correctly"),
-            CancellationToken.None);
+        string summary = $"{passed} of {reports.Count} mutants killed each time and diagnosed correctly";
+        await output.WriteLineAsync(summary, CancellationToken.None);
         return passed == reports.Count ? ExitCodes.Done : ExitCodes.Failed;
     }
 

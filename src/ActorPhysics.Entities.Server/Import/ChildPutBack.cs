@@ -57,10 +57,9 @@ internal sealed class ChildPutBack(EntityRepairer repairer, Action<EntityLine, b
         }
         catch (Exception fault) when (fault is RefusedException { Kind: not RefusalKind.ImportPauseEnded } or EntityException)
         {
-            await notes.WriteLineAsync(TerminalText.Escape(
-                $"check {line.Key.ToStringUtf8()}: the import has undone work of this child, and cannot put it back. {fault.Message}"),
-                CancellationToken.None)
-                .ConfigureAwait(false);
+            const string Problem = "the import has undone work of this child, and cannot put it back.";
+            string note = TerminalText.Escape($"check {line.Key.ToStringUtf8()}: {Problem} {fault.Message}");
+            await notes.WriteLineAsync(note, CancellationToken.None).ConfigureAwait(false);
             return false;
         }
     }

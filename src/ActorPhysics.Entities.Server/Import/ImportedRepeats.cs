@@ -95,7 +95,8 @@ internal sealed class ImportedRepeats(EntityRepairer repairer, bool mayPauseTime
         {
             await notes.WriteLineAsync(
                 $"{_foreignLines} lines with messages or questions under way may be of another cluster, or from before a restore. Such "
-                + "messages are held where their receivers' states may have had them. See 'actorphysics outbox --dead'.",
+                + "messages are held where their receivers' states may have had them. "
+                + "See 'actorphysics outbox --dead'.",
                 CancellationToken.None)
                 .ConfigureAwait(false);
         }

@@ -47,10 +47,9 @@ internal sealed class TimerPause(EntityCaller caller, ByteString firstKey, long 
         if ((await _shards.ReadPausesAsync(cancellation)
             .ConfigureAwait(false)).Any(paused => paused.Exceptions.Contains($"{_markPrefix}0")))
         {
-            await notes.WriteLineAsync(
-                "An import from a pipe began with the same line, and has not ended. This one ends its pause, so it must have all of its lines.",
-                CancellationToken.None)
-                .ConfigureAwait(false);
+            const string TakeOver = "An import from a pipe began with the same line, and has not ended. "
+                + "This one ends its pause, so it must have all of its lines.";
+            await notes.WriteLineAsync(TakeOver, CancellationToken.None).ConfigureAwait(false);
         }
 
         PausedQueues[] shards = await _shards.ChangeAsync(Pause, cancellation).ConfigureAwait(false);

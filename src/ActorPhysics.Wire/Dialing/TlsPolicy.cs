@@ -27,7 +27,7 @@ internal static class TlsPolicy
     };
 
     /// <summary>The handshake under options from <see cref="ForDialing"/>.</summary>
-    /// <exception cref="AuthenticationException">Its message says what is wrong with the peer's certificate.</exception>
+    /// <exception cref="AuthenticationException">It names the fault of the peer's certificate.</exception>
     public static async Task AuthenticateAsync(
         SslStream stream, SslClientAuthenticationOptions options, CancellationToken cancellation)
     {
