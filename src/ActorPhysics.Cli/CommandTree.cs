@@ -98,6 +98,7 @@ internal static class CommandTree
         AcceptCommand.Create(),
         EntitiesCommand.Create(),
         OutboxCommand.Create(),
+        WaitingCommand.Create(),
         NodesCommand.Create(),
         NodesCommand.CreateDrain(),
         SpacesCommand.Create(),

@@ -23,7 +23,7 @@ public sealed class CallAttempt
 
     internal CallAttempt(EffectDelivery delivery, CancellationToken cancellation)
     {
-        IdempotencyKey = delivery.IdempotencyKey.ToString();
+        IdempotencyKey = delivery.Key;
         Number = (int)delivery.Attempt;
         Cancellation = cancellation;
         Running = delivery.Call as RunningCall;

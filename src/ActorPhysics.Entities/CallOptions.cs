@@ -3,6 +3,12 @@ namespace ActorPhysics.Entities;
 /// <summary>How an entity's call to another system is made. See docs/guide/entities-calls.md.</summary>
 public sealed record CallOptions
 {
+    /// <summary>
+    /// The idempotency key that the other system gets, such as an invoice's id: up to 255 printable ASCII characters.
+    /// Unlike a derived key, it is the same after every restore and put-back. Null for a derived one.
+    /// </summary>
+    public string? IdempotencyKey { get; init; }
+
     /// <summary>Lets the entity cancel the call, and comes back in its answer. A pending call of that name is cancelled.</summary>
     public string? Name { get; init; }
 

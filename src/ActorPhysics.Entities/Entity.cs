@@ -18,9 +18,8 @@ public abstract class Entity
     {
         get
         {
-            Flow? flow = Flow.Current;
-            flow?.HasReadTime = true;
-            return Context.Now + (flow?.ClockShift ?? default);
+            Flow.Current?.HasReadTime = true;
+            return Context.Now;
         }
     }
 

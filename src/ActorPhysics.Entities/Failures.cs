@@ -31,10 +31,8 @@ internal enum RefusalKind : uint
     /// <summary>Another entity has a unique value that the change would take.</summary>
     ValueTaken = 2,
 
-    /// <summary>The entity was deleted during its put-back, or another import has begun one.</summary>
-    PutBackOvertaken = 4,
-
-    ImportPauseEnded = 5,
+    /// <summary>A line of an import would bring back an entity that has been erased.</summary>
+    Erased = 6,
 }
 
 /// <summary>Why a call failed. The numbers are stored.</summary>

@@ -24,6 +24,9 @@ public sealed class EffectBuffer
     /// <summary>Whether an operator has paused a queue, at this place of the log.</summary>
     internal Func<string, bool>? IsPaused { get; set; }
 
+    /// <summary>Whether a destination is held after a restore or a forced recovery, at this place of the log.</summary>
+    internal Func<string, bool>? AwaitsRelease { get; set; }
+
     public void Clear() => _emitted.Clear();
 
     internal void Add(EmittedEffect effect) => _emitted.Add(effect);

@@ -54,9 +54,13 @@ public sealed class GroupOutbox(IActorRef group)
     /// <exception cref="ArgumentException">The name is empty or too long, or is <c>$entity</c>.</exception>
     public Task PauseAsync(string? queue) => Orders.SetPausedAsync(queue, isPaused: true);
 
-    /// <summary>Ends a pause, or the hold of a restored group.</summary>
+    /// <summary>Ends a pause.</summary>
     /// <inheritdoc cref="PauseAsync"/>
     public Task ResumeAsync(string? queue) => Orders.SetPausedAsync(queue, isPaused: false);
+
+    /// <summary>Lets the effects go out that wait after a restore or a forced recovery, and all that follow them.</summary>
+    /// <param name="queue">A destination; null for all of them.</param>
+    public Task ReleaseAsync(string? queue) => Orders.ReleaseAsync(queue);
 
     private async Task<int> OrderAsync(OutboxOrder order)
     {

@@ -100,7 +100,7 @@ internal static class BackupCommands
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
         var hold = new Option<bool>("--hold")
         {
-            Description = "Pause the timers too, and not only the calls and effects, until 'outbox resume --all'.",
+            Description = "Pause the timers and all destinations until 'outbox resume --all'.",
         };
         var verify = new Option<bool>("--verify") { Description = "Only check the file, and list its groups and spaces." };
         Option<bool> json = JsonText.Option();
@@ -216,10 +216,10 @@ internal static class BackupCommands
             Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");
             Console.WriteLine("In a service, set the option RestoreFrom to the folder, and start nodes 1, 2, ... on new folders or databases.");
             Console.WriteLine(isHeld
-                ? "It starts with timers, calls and effects paused. "
-                    + "Check them with 'actorphysics outbox', then run 'actorphysics outbox resume --all'."
-                : "Its timers go on as soon as it starts, but its calls and effects wait. "
-                    + "Check them with 'actorphysics outbox', then run 'actorphysics outbox resume --all'.");
+                ? "Its timers and destinations are paused until 'actorphysics outbox resume --all'."
+                : "Its timers go on as soon as it starts.");
+            Console.WriteLine("Its calls and effects wait. Compare 'actorphysics waiting' with the receivers' records, "
+                + "and then run 'actorphysics waiting release --all'.");
         }
 
         return ExitCodes.Done;

@@ -133,8 +133,7 @@ internal sealed class DeadLetterCommands
             Console.WriteLine(
                 $"{inDoubt} stay dead, because they could take effect twice or out of order, or were undone. "
                 + "'actorphysics outbox --dead' says why. "
-                + "Check their entities and your providers' records, then drop them or requeue them with --force. "
-                + "If an entity is still repeating work after a put-back, do neither, and requeue its letters again later.");
+                + "Check their entities and your providers' records, then drop them or requeue them with --force.");
         }
     }
 }

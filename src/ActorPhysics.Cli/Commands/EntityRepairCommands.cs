@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Protos.Entities;
@@ -56,22 +57,31 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
     {
         var file = new Argument<string>("file") { Description = "JSON Lines, as 'entities export' prints them; - reads the standard input." };
         const string Description = "Set or put back many entities. Example: actorphysics entities import wallets.jsonl --dry-run";
-        var keepTimers = new Option<bool>("--keep-timers-running")
+        var newer = new Option<string[]>("--delete-newer")
         {
-            Description = "Make no pause, because the entities in the file exchange nothing with each other.",
+            Description = "In a put-back, delete the entities of this TYPE or TYPE/PREFIX that began after the backup. Repeatable.",
         };
         var command = new Command("import", Description)
         {
-            file, _force, _convert, _withErased, _ignoreReaders, _dryRun, keepTimers,
+            file, _force, _convert, _withErased, _ignoreReaders, _dryRun, newer,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
-            await using Stream lines = Open(parsed.GetRequiredValue(file));
+            await using Stream input = await OpenAsync(parsed.GetRequiredValue(file), cancellation);
+            var lines = new ImportFile(input);
+            bool isPutBack = lines.GoodLines.FirstOrDefault().Line?.Contents is not null;
+            ByteString[] prefixes = Array.ConvertAll(parsed.GetValue(newer) ?? [], PrefixOf);
+            if (prefixes is not [] && !isPutBack)
+            {
+                throw new ArgumentException("--delete-newer needs a file from 'entities export --backup'");
+            }
+
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
             EntityRepairer repairer = RepairerOf(parsed, client);
             try
             {
-                await CheckReadersAsync(parsed, repairer, () => ReaderCheck.TypesIn(lines), cancellation);
+                IEnumerable<ByteString> keys = lines.GoodLines.Select(static each => each.Line.Key).Concat(prefixes);
+                await CheckReadersAsync(parsed, repairer, () => keys.Select(ReaderCheck.TypeOf).ToHashSet(), cancellation);
             }
             catch (RefusedException refusal)
             {
@@ -81,19 +91,34 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
                 return ExitCodes.Failed;
             }
 
-            var repeats = new ImportedRepeats(repairer, mayPauseTimers: !parsed.GetValue(keepTimers),
-                ByteLines.CountObjects(lines), Console.Error);
-            var import = new EntityImport(repairer, repeats, Console.Out, Console.Error);
-            return await import.RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
+            bool isWhole = isPutBack
+                ? await new PutBackImport(repairer, lines, prefixes, Console.Out, Console.Error).RunAsync(cancellation)
+                : await new EntityImport(repairer, Console.Out, Console.Error).RunAsync(lines, cancellation);
+            return isWhole ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
     }
 
-    private static Stream Open(string path)
+    private static ByteString PrefixOf(string text) =>
+        text.Split('/', 2) is [var type, var start] ? EntityLine.PrefixOf(type, start) : EntityLine.PrefixOf(text, "");
+
+    /// <summary>An import reads its lines several times, so a pipe is copied to a file first.</summary>
+    private static async Task<Stream> OpenAsync(string path, CancellationToken cancellation)
     {
         try
         {
-            return path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+            Stream input = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+            if (input.CanSeek)
+            {
+                return input;
+            }
+
+            await using (input)
+            {
+                FileStream copy = BackupShards.CreateScratch();
+                await input.CopyToAsync(copy, cancellation).WaitAsync(cancellation);
+                return copy;
+            }
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -142,7 +167,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
 
     /// <summary>Every reader hears of an erasure.</summary>
     private Task CheckReadersAsync(
-        ParseResult parsed, EntityRepairer repairer, Func<ISet<string>?> findTypes, CancellationToken cancellation) =>
+        ParseResult parsed, EntityRepairer repairer, Func<ISet<string>> findTypes, CancellationToken cancellation) =>
         parsed.GetValue(_ignoreReaders) || parsed.GetValue(_erase)
             ? Task.CompletedTask
             : ReaderCheck.RequireNoneAsync(repairer, findTypes, cancellation);

@@ -9,6 +9,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -44,6 +45,7 @@ internal static class OutboxCommand
                 Queues = QueueStatus.Sum(pages.SelectMany(page => page.Queues)),
                 Running = [.. pages.SelectMany(page => page.Running).OrderByDescending(call => call.AgeMs)],
                 Paused = pages.Aggregate(PausedQueues.None, (paused, page) => paused.Union(page.Paused)),
+                Waiting = pages.Select(page => page.Waiting).FirstOrDefault(HasPutBack),
             };
             Print(all, parsed.GetValue(dead), parsed.GetValue(json));
             return survey.ReportGap();
@@ -54,6 +56,9 @@ internal static class OutboxCommand
         command.Subcommands.Add(PauseCommands.CreateResume(scope));
         return command;
     }
+
+    private static bool HasPutBack(WaitingPage? page) =>
+        page is not null && (page.Frozen > 0 || page.Rewinds.Any(static rewind => rewind.Entities > 0));
 
     private static void Print(OutboxPage page, bool isDead, bool isJson)
     {
@@ -66,7 +71,7 @@ internal static class OutboxCommand
                 ["pending"] = page.PendingCount,
                 ["dead"] = page.DeadCount,
                 ["held"] = page.IsHeld,
-                ["awaitsRelease"] = page.Paused.Released is not null,
+                ["awaitsRelease"] = page.Paused.Released is not null || page.Waiting is not null,
                 ["queues"] = JsonText.ArrayOf(page.Queues, queue => ToJson(queue, now)),
                 ["effects"] = effects,
                 ["running"] = JsonText.ArrayOf(page.Running, RunningCalls.ToJson),
@@ -80,18 +85,22 @@ internal static class OutboxCommand
             Console.WriteLine("held: timers, calls and effects are paused, unless resumed by name, until 'actorphysics outbox resume --all'");
         }
 
-        if (page is { IsHeld: false, Paused.Released: { } released })
+        if (page.Paused.Released is { } released)
         {
             string except = released.IsEmpty ? "" : $", except those to {string.Join(", ", released)},";
             Console.WriteLine(TerminalText.Escape(
                 $"held: after a restore or a forced recovery, calls and effects{except} wait for "
-                + "'actorphysics outbox resume --all'"));
+                + "a release: see 'actorphysics waiting'"));
+        }
+
+        if (page.Waiting is not null)
+        {
+            Console.WriteLine("held: after a put-back, some work waits for a release: see 'actorphysics waiting'");
         }
 
         if (ImportMarks.HoldMessages(page.Paused))
         {
-            string end = ImportMarks.OwnTimers(page.Paused) ? "it ends" : "'actorphysics outbox resume --timers'";
-            Console.WriteLine($"import: the timers, and the messages and transactions of entities that were put back, wait until {end}");
+            Console.WriteLine("import: one of release 0.6.0 keeps its entities apart until 'actorphysics outbox resume --timers'");
         }
 
         foreach (QueueStatus queue in page.Queues)

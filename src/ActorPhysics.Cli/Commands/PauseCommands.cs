@@ -19,7 +19,7 @@ internal static class PauseCommands
         Create(scope, "pause", "Pause a destination, the timers, or all queues. Example: actorphysics outbox pause cards", isPause: true);
 
     public static Command CreateResume(OutboxScope scope) =>
-        Create(scope, "resume", "End a pause, or the hold of a restored cluster. Example: actorphysics outbox resume --all", isPause: false);
+        Create(scope, "resume", "End a pause. Example: actorphysics outbox resume --all", isPause: false);
 
     private static Command Create(OutboxScope scope, string name, string description, bool isPause)
     {
@@ -78,7 +78,7 @@ internal static class PauseCommands
         return ExitCodes.Failed;
     }
 
-    /// <summary>An operator who pauses the timers takes them over from an import. To resume them also ends its hold on messages.</summary>
+    /// <summary>An operator who pauses the timers takes them over from an import of release 0.6.0. To resume them also ends its hold on messages.</summary>
     private static List<SetPaused> StepsOf(SetPaused control, PausedQueues paused)
     {
         List<SetPaused> steps = control.IsInForce(paused) ? [] : [control];
@@ -102,6 +102,11 @@ internal static class PauseCommands
         string what = control.Queue is null ? "all queues" : $"'{control.Queue}'";
         string others = changed < pages.Length ? "; the others were so already" : "";
         Console.WriteLine($"{(control.IsPaused ? "paused" : "resumed")} {what} in {changed} of {pages.Length} groups{others}");
+
+        if (!control.IsPaused && Array.Exists(pages, page => page.Waiting is { Rewinds.Count: > 0 }))
+        {
+            Console.WriteLine("Work still waits for the release of a restore or a put-back. See 'actorphysics waiting'.");
+        }
 
         // Groups learn the names of destinations only from their effects, so a misspelt one cannot be refused.
         bool isOwedAnything = pages.SelectMany(page => page.Queues).Any(queue => queue.Name == control.Queue && queue.Pending + queue.Dead > 0);

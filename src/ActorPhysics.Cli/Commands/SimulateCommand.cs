@@ -15,6 +15,7 @@ using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Entities;
+using ActorPhysics.Simulation.Spaces.Entities.Rewinds;
 using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Cli.Commands;
@@ -55,6 +56,11 @@ internal static class SimulateCommand
         command.Options.Add(world);
         var entityRuntime = new Option<bool>("--entity-runtime") { Description = "Simulate entities with random handlers, timers, messages, transactions and watches, through splits and restores." };
         command.Options.Add(entityRuntime);
+        var rewinds = new Option<bool>("--rewinds")
+        {
+            Description = "Simulate put-backs and restores of entities, with crashes, splits, erasures and killed imports.",
+        };
+        command.Options.Add(rewinds);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
         command.Options.Add(causal);
         var byzantine = new Option<bool>("--byzantine") { Description = "Simulate a Byzantine group whose faulty members equivocate, withhold, replay, forge and offer false snapshots." };
@@ -95,12 +101,13 @@ internal static class SimulateCommand
                 throw new ArgumentException($"--differences cannot be combined with {other.Name}");
             }
 
-            if (parsed.GetValue(entityRuntime) && !RuntimeFeature.IsDynamicCodeSupported)
+            Option<bool> ofEntities = parsed.GetValue(rewinds) ? rewinds : entityRuntime;
+            if (parsed.GetValue(ofEntities) && !RuntimeFeature.IsDynamicCodeSupported)
             {
-                throw new ArgumentException("--entity-runtime does not work in the Native AOT build, because entities need reflection");
+                throw new ArgumentException($"{ofEntities.Name} does not work in the Native AOT build, because entities need reflection");
             }
 
-            Option<bool> whole = parsed.GetValue(entityRuntime) ? entityRuntime : parsed.GetValue(world) ? world : assigned;
+            Option<bool> whole = parsed.GetValue(ofEntities) ? ofEntities : parsed.GetValue(world) ? world : assigned;
             if (parsed.GetValue(whole) && command.Options.Except([whole, seed, seeds, minutes, threads, json, trace]).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } extra)
             {
                 throw new ArgumentException($"{whole.Name} cannot be combined with {extra.Name}");
@@ -150,6 +157,7 @@ internal static class SimulateCommand
                 : parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
                 : parsed.GetValue(world) ? WorldSwarm.Draw
                 : parsed.GetValue(entityRuntime) ? EntitySwarm.Draw
+                : parsed.GetValue(rewinds) ? RewindWorkload.Draw
                 : parsed.GetValue(assigned) ? SpaceSwarm.DrawAssigned
                 : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels, withLogCache)
                 : null;
@@ -286,7 +294,7 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        string outputs = kind is " --assigned" or " --entity-runtime" or " --world" ? $" --trace seed-{failure.Plan.Seed}.txt"
+        string outputs = kind is " --assigned" or " --entity-runtime" or " --rewinds" or " --world" ? $" --trace seed-{failure.Plan.Seed}.txt"
             : kind is " --causal" or " --escrow" || kind.StartsWith(" --byzantine", StringComparison.Ordinal) || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? ""
             : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");

@@ -5,7 +5,6 @@ using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Nodes;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
-using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Cli.Entities;
@@ -46,9 +45,7 @@ internal sealed class BackupStateText
     /// <summary>Null if an import could not read the line, which the error stream then says.</summary>
     public static string? LineOf(BackupEntity entity, BackupSections backup)
     {
-        WarnOfWhatIsLacking(entity);
-        long bytes = entity.Contents.Collections.Sum(collection => collection.Items.Sum(item => (long)item.CalculateSize()));
-        if (bytes < ByteLines.MaxLineBytes && EntityLine.Write(entity, backup.Manifest) is var line
+        if (entity.Contents.Bytes < ByteLines.MaxLineBytes && EntityLine.Write(entity, backup.Manifest.TakenAt) is var line
             && Encoding.UTF8.GetByteCount(line) < ByteLines.MaxLineBytes - 1)
         {
             return line;
@@ -57,21 +54,6 @@ internal sealed class BackupStateText
         string name = TerminalText.Escape(entity.Row.Key.ToStringUtf8());
         Console.Error.WriteLine($"{name} is left out: its line would have more than {ByteLines.MaxLineBytes >> 20} MiB");
         return null;
-    }
-
-    public static void WarnOfWhatIsLacking(BackupEntity entity)
-    {
-        if (entity.AwaitsAnswer)
-        {
-            EntityImport.WarnOfAwaited(entity.Row.Key, Console.Error);
-        }
-
-        foreach (EntityCall sent in entity.LostMessages.DistinctBy(static each => each.Key))
-        {
-            Console.Error.WriteLine(TerminalText.Escape(
-                $"check {sent.Key.ToStringUtf8()}: {sent.Message.Name} from {entity.Row.Key.ToStringUtf8()} was under way. "
-                + "It does not come a second time, so the backup may lack it there and in each entity that it has reached from there"));
-        }
     }
 
     public static void WarnOfUnsettled(ByteString key) => Console.Error.WriteLine(TerminalText.Escape(

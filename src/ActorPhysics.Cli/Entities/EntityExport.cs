@@ -38,27 +38,17 @@ internal sealed class EntityExport(ByteString prefix)
     public bool ReadBackup(BackupSections backup)
     {
         bool hasAll = true;
-        var skipping = new SkippingTimers();
-        var repeating = new RepeatingLines();
         foreach (ByteString key in BackupStates.Read(backup, prefix, PrintWhole))
         {
             BackupStateText.WarnOfUnsettled(key);
         }
 
-        repeating.AdviseOneImport(Console.Error);
-        skipping.Warn(Console.Error);
         Console.Error.WriteLine($"{Count} entities exported");
         return hasAll;
 
         void PrintWhole(BackupEntity entity)
         {
-            skipping.Count(entity.Contents);
-            repeating.Count(entity.Contents);
-            if (entity is { Row.Version: 0, Contents: { Sent.Count: 0, Awaited.Count: 0 } })
-            {
-                BackupStateText.WarnOfWhatIsLacking(entity);
-            }
-            else if (BackupStateText.LineOf(entity, backup) is { } line)
+            if (BackupStateText.LineOf(entity, backup) is { } line)
             {
                 Print(line);
             }

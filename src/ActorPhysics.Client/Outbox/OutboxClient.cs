@@ -7,7 +7,9 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
 
 namespace ActorPhysics.Client.Outbox;
 
@@ -21,6 +23,9 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 
     /// <summary>The key of the entity whose running calls are listed; empty for all.</summary>
     internal string Owner { get; init; } = "";
+
+    /// <summary>Null unless a read lists what waits for a release. It is empty for the first page.</summary>
+    internal ByteString? WaitingFrom { get; init; }
 
     /// <summary>Reads the outbox of every group. Groups that only unreachable nodes host are missing.</summary>
     /// <param name="most">The most pending effects, and dead letters, to list per group. The counts cover all.</param>
@@ -66,9 +71,21 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     /// <exception cref="ArgumentException">The name is empty or too long, or is <c>$entity</c>.</exception>
     public Task PauseAsync(string? queue, CancellationToken cancellation = default) => Orders(cancellation).SetPausedAsync(queue, isPaused: true);
 
-    /// <summary>Ends a pause, or the hold of a restored group.</summary>
+    /// <summary>Ends a pause.</summary>
     /// <inheritdoc cref="PauseAsync"/>
     public Task ResumeAsync(string? queue, CancellationToken cancellation = default) => Orders(cancellation).SetPausedAsync(queue, isPaused: false);
+
+    /// <inheritdoc cref="ReleaseControl"/>
+    internal Task ReleaseAsync(string? queue, ulong? rewind, CancellationToken cancellation) =>
+        Orders(cancellation).ReleaseAsync(queue, rewind);
+
+    /// <returns>How many of the items were there.</returns>
+    internal Task<int> DecideAsync(DecideWaiting order, CancellationToken cancellation) =>
+        OrderAsync(CommandKind.ControlOutbox, OutboxControlCodec.Encode(order), cancellation);
+
+    /// <summary>Takes a state machine's effects out of the outbox without an attempt, and returns how many were there.</summary>
+    internal Task<int> EndAsync(ImmutableArray<EffectEnd> effects, CancellationToken cancellation) =>
+        OrderAsync(new OutboxOrder(effects, [], []), cancellation);
 
     /// <summary>Applies the controls in their order.</summary>
     internal async Task ApplyAsync(IEnumerable<SetPaused> controls, CancellationToken cancellation)
@@ -85,6 +102,16 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         ActorPhysicsClient client, int most, CancellationToken cancellation)
     {
         ImmutableArray<NodeReport> reports = await client.StatusAsync(cancellation: cancellation).ConfigureAwait(false);
+        return [.. GroupsIn(reports).Select(group => (group, ReaderOf(group)))];
+
+        Func<Task<OutboxPage?>> ReaderOf(GroupId group) =>
+            () => new OutboxClient(client, group).ReadUnlessEndedAsync(MembershipView.Of(group, reports), most, cancellation);
+    }
+
+    /// <summary>The groups with an outbox that the nodes host.</summary>
+    /// <exception cref="RequestRefusedException">No node answers.</exception>
+    internal static IEnumerable<GroupId> GroupsIn(IEnumerable<NodeReport> reports)
+    {
         if (reports.All(report => report.Status is null))
         {
             string troubles = string.Join(' ', reports.Select(report => report.Trouble));
@@ -92,16 +119,12 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         }
 
         // Nodes remember groups that have ended, and replicas that have left.
-        IEnumerable<GroupId> groups = reports
+        return reports
             .SelectMany(report => report.Status?.Groups ?? [])
             .Where(group => group.Replicas.Any(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired }))
             .Where(group => group.Configuration?.FailureModel is not Byzantine)
             .Select(group => group.Group)
             .Distinct();
-        return [.. groups.Select(group => (group, ReaderOf(group)))];
-
-        Func<Task<OutboxPage?>> ReaderOf(GroupId group) =>
-            () => new OutboxClient(client, group).ReadUnlessEndedAsync(MembershipView.Of(group, reports), most, cancellation);
     }
 
     private async Task<OutboxPage?> ReadUnlessEndedAsync(MembershipView? known, int most, CancellationToken cancellation)
@@ -120,7 +143,7 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 
     private async Task<OutboxPage> ReadAsync(MembershipView? known, int most, CancellationToken cancellation)
     {
-        byte[] query = OutboxCodec.EncodeQuery(most, Owner);
+        byte[] query = OutboxCodec.EncodeQuery(most, Owner, WaitingFrom);
         ReadOnlyMemory<byte> answer = await AskLeaderAsync(
             known,
             leader => client.OrderAsync(leader, RequestKind.ReadOutbox, Group, query, client.Options.RequestTimeout, cancellation),
@@ -128,9 +151,12 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         return OutboxPage.TryDecode(answer.Span, out OutboxPage? page) ? page : throw new ReplyUnreadableException("expected an outbox page.", default);
     }
 
-    private async Task<int> OrderAsync(OutboxOrder order, CancellationToken cancellation)
+    private Task<int> OrderAsync(OutboxOrder order, CancellationToken cancellation) =>
+        OrderAsync(CommandKind.Outbox, OutboxCodec.Encode(order), cancellation);
+
+    private async Task<int> OrderAsync(CommandKind kind, byte[] order, CancellationToken cancellation)
     {
-        ReadOnlyMemory<byte> answer = await SendAsync(CommandKind.Outbox, OutboxCodec.Encode(order), cancellation).ConfigureAwait(false);
+        ReadOnlyMemory<byte> answer = await SendAsync(kind, order, cancellation).ConfigureAwait(false);
         return OutboxCodec.TryDecodeAnswer(answer.Span, out int changed) ? changed : throw new ReplyUnreadableException("expected an outbox response.", default);
     }
 

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Client.Outbox;
 
@@ -16,6 +17,26 @@ internal sealed class OutboxOrders(Func<CommandKind, byte[], Task<ReadOnlyMemory
         return control.Mistake is { } mistake
             ? throw new ArgumentException(mistake, nameof(queue))
             : send(CommandKind.ControlOutbox, OutboxControlCodec.Encode(control));
+    }
+
+    /// <param name="queue">Null for all.</param>
+    /// <param name="rewind">Null for all.</param>
+    public Task ReleaseAsync(string? queue, ulong? rewind = null)
+    {
+        var order = new ReleaseRewinds();
+        if (queue is not null)
+        {
+            order.Queue = queue.Length is > 0 and <= SetPaused.MaxNameLength
+                ? queue
+                : throw new ArgumentException($"The name of a queue has 1 to {SetPaused.MaxNameLength} characters.", nameof(queue));
+        }
+
+        if (rewind is { } id)
+        {
+            order.Rewind = id;
+        }
+
+        return send(CommandKind.ControlOutbox, OutboxControlCodec.Encode(order));
     }
 
     public Task<RequeueResult> RequeueAsync(DeadLetterFilter filter, bool force) =>

@@ -11,8 +11,8 @@ internal abstract record OutboxControl;
 internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
 {
     // These limits decide replicated state, so they are part of the protocol.
-    private const int MaxNameLength = 256;
-    private const int MaxNames = 1000;
+    public const int MaxNameLength = 256;
+    public const int MaxNames = 1000;
 
     /// <summary>Why no group would take it; null if it is sound.</summary>
     public string? Mistake => Queue switch
@@ -24,29 +24,21 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
 
     /// <summary>Why a group with these pauses does not take it; null if it does.</summary>
     public string? ObjectionIn(PausedQueues paused) =>
-        Mistake ?? (CountNames(ApplyTo(paused)) > Math.Max(MaxNames, CountNames(paused))
+        Mistake ?? (ApplyTo(paused).Exceptions.Count > Math.Max(MaxNames, paused.Exceptions.Count)
             ? $"A group keeps the names of at most {MaxNames} paused or resumed queues. Pause or resume all of them instead."
             : null);
 
-    public PausedQueues ApplyTo(PausedQueues paused)
-    {
-        if (Queue is not null)
-        {
-            return paused.With(Queue, IsPaused);
-        }
-
-        return IsPaused ? PausedQueues.All with { Released = paused.Released } : PausedQueues.None;
-    }
+    /// <summary>It leaves the hold of a restore as it is, so that no routine pause ends in a release.</summary>
+    public PausedQueues ApplyTo(PausedQueues paused) => Queue is not null
+        ? paused.With(Queue, IsPaused)
+        : (IsPaused ? PausedQueues.All : PausedQueues.None).WithHoldOf(paused);
 
     public bool IsInForce(PausedQueues paused) => (Queue, IsPaused) switch
     {
         (null, true) => paused.ByDefault && paused.Exceptions.All(name => name == ImportMarks.Hold),
-        (null, false) => paused.IsEmpty,
-        (_, true) => paused.IsPausedByOperator(Queue),
-        (_, false) => !paused.Contains(Queue),
+        (null, false) => !paused.HasPauses,
+        _ => paused.IsPausedByOperator(Queue) == IsPaused,
     };
-
-    private static int CountNames(PausedQueues paused) => Math.Max(paused.Exceptions.Count, paused.Released?.Count ?? 0);
 }
 
 /// <summary>Requeues or drops one page of the dead letters that a filter chooses.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Core.Outbox;
 
@@ -19,6 +20,9 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
     /// </summary>
     public ImmutableSortedSet<string>? Released { get; init; }
 
+    /// <summary>With a hold: the time from which the history is lost.</summary>
+    public LogTime LostFrom { get; init; }
+
     /// <summary>Whether an operator has paused anything.</summary>
     public bool HasPauses => ByDefault || !Exceptions.IsEmpty;
 
@@ -35,14 +39,17 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
     public bool AwaitsRelease(string queue) => Released?.Contains(queue) == false && IsDestination(queue);
 
     /// <summary>Holds every destination, also one that is first used later. An operator's pauses stay.</summary>
-    public PausedQueues Rewound() => this with { Released = None.Exceptions };
+    public PausedQueues Rewound(LogTime lostFrom) =>
+        this with { Released = None.Exceptions, LostFrom = EarlierLoss(lostFrom) };
+
+    /// <summary>These pauses with the hold of the others.</summary>
+    public PausedQueues WithHoldOf(PausedQueues other) => this with { Released = other.Released, LostFrom = other.LostFrom };
 
     public PausedQueues Releasing(IEnumerable<string> queues) =>
         Released is null ? this : this with { Released = Released.Union(queues.Where(IsDestination)) };
 
-    /// <summary>To resume a queue also releases it.</summary>
     public PausedQueues With(string queue, bool isPaused) =>
-        isPaused ? WithPause(queue, isPaused) : WithPause(queue, isPaused).Releasing([queue]);
+        this with { Exceptions = isPaused == ByDefault ? Exceptions.Remove(queue) : Exceptions.Add(queue) };
 
     /// <summary>Sums the parts by name, adds the queues that are paused by name although they are empty, and marks all paused ones.</summary>
     public ImmutableArray<QueueStatus> Describe(IEnumerable<QueueStatus> parts)
@@ -56,12 +63,13 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
     {
         PausedQueues pauses = Exceptions.Union(other.Exceptions).Aggregate(
             ByDefault || other.ByDefault ? All : None,
-            (united, queue) => united.WithPause(queue, IsPausedByOperator(queue) || other.IsPausedByOperator(queue)));
-        return pauses with { Released = Released?.Intersect(other.Released ?? Released) ?? other.Released };
+            (united, queue) => united.With(queue, IsPausedByOperator(queue) || other.IsPausedByOperator(queue)));
+        return other.Released is null
+            ? pauses.WithHoldOf(this)
+            : pauses.Rewound(EarlierLoss(other.LostFrom)).Releasing(Released?.Intersect(other.Released) ?? other.Released);
     }
 
     private static bool IsDestination(string queue) => OwedQueues.IsDestination(queue) && !ImportMarks.IsOne(queue);
 
-    private PausedQueues WithPause(string queue, bool isPaused) =>
-        this with { Exceptions = isPaused == ByDefault ? Exceptions.Remove(queue) : Exceptions.Add(queue) };
+    private LogTime EarlierLoss(LogTime other) => Released is not null && LostFrom < other ? LostFrom : other;
 }

@@ -1,7 +1,4 @@
-using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine;
-using ActorPhysics.Entities.Server.Upgrade;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
@@ -32,20 +29,11 @@ internal static class BackupErasures
         ulong lastErasure = 0;
         BackupShards.Load(section, shard =>
         {
-            EntityTables tables = ((EntityMachine)shard.Machine).Tables;
-            bool hasOnlyRepeatedErasures = tables.Catalog.LastErasure != 0 && shard.MachineVersion < EntityVersions.Release05;
-            ApplyContext context = hasOnlyRepeatedErasures
-                ? FixedRules.OfRepeatedErasure(shard.Applied, shard.Time)
-                : new ApplyContext(shard.Applied, Ordinal: default, shard.Time) { MachineVersion = shard.MachineVersion };
-            while (Array.Find(Feature.All, each => each.IsRemoving(tables, tables.Clock)) is { } feature)
-            {
-                feature.Step(tables, context);
-                tables.Save();
-            }
+            BackupShards.FinishRemovals(shard);
 
             using ReplicatedStateCapture capture = shard.Capture(default);
             capture.WriteTo(output);
-            lastErasure = tables.Catalog.LastErasure;
+            lastErasure = ((EntityMachine)shard.Machine).Tables.Catalog.LastErasure;
         });
         return lastErasure;
     }

@@ -1,5 +1,8 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Upgrade;
 using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Nodes.Replicas.StateMachines;
@@ -72,7 +75,7 @@ internal sealed class BackupShards(
         : config.HandoffOf(owner) is { } handoff ? [handoff.Giver, handoff.Taker]
         : [owner];
 
-    private static FileStream CreateScratch() =>
+    public static FileStream CreateScratch() =>
         new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 * 1024, FileOptions.DeleteOnClose);
 
     /// <summary>The state is valid only during the call of <paramref name="use"/>.</summary>
@@ -94,6 +97,23 @@ internal sealed class BackupShards(
         {
             scratch.Delete(recursive: true);
         }
+    }
+
+    /// <summary>Does all remaining steps of the erasures and put-backs in a copy of a shard, and returns their context.</summary>
+    public static ApplyContext FinishRemovals(ReplicatedState shard)
+    {
+        EntityTables tables = ((EntityMachine)shard.Machine).Tables;
+        bool hasOnlyRepeatedErasures = tables.Catalog.LastErasure != 0 && shard.MachineVersion < EntityVersions.Release05;
+        ApplyContext context = hasOnlyRepeatedErasures
+            ? FixedRules.OfRepeatedErasure(shard.Applied, shard.Time)
+            : new ApplyContext(shard.Applied, Ordinal: default, shard.Time) { MachineVersion = shard.MachineVersion };
+        while (Array.Find(Feature.All, each => each.IsRemoving(tables, tables.Clock)) is { } feature)
+        {
+            feature.Step(tables, context);
+            tables.Save();
+        }
+
+        return context;
     }
 
     private void Read(ReplicatedState shard)

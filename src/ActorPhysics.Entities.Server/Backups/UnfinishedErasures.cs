@@ -6,7 +6,8 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.Erasures;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -44,9 +45,10 @@ internal static class UnfinishedErasures
 
     public static void NoteLostCommit(EntityTables tables, Tombstone erasure, LogTime now) => Add(tables, erasure, erasure.Key, LostCommit, now);
 
-    /// <summary>Whether a restore has repeated the entity's last erasure, and an operator has put the entity back since.</summary>
+    /// <summary>Whether a restore has repeated the entity's last erasure, and an operator has brought the entity back since.</summary>
     public static bool IsPutBack(EntityTables tables, ReadOnlySpan<byte> entity, Tombstone? erasure) =>
-        erasure is { IsRepeated: true } && PutBacksFeature.TokenOf(tables, entity) != 0 && tables.Rows.ReadHead(entity).Version != 0;
+        erasure is { IsRepeated: true } && tables.Rows.ReadHead(entity).Version != 0
+        && (Members.Find(tables, entity)?.ReplacedClock > erasure.Clock || PutBacksFeature.TokenOf(tables, entity) != 0);
 
     /// <summary>Whether the entity's last erasure has a note. Its id follows from its text, of which there are few.</summary>
     public static bool HasNote(EntityTables tables, ReadOnlySpan<byte> entity, Tombstone? erasure)

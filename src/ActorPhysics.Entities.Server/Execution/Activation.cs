@@ -7,7 +7,9 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Reads;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Machines.Runtime;
@@ -297,6 +299,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                 shard.Ask(new EntityRequest { Key = key, Load = true }, OnCaughtUp);
                 return;
             }
+            else if (_calls[0].Call.Queued is { PutBack: not 0 }
+                && replica.ReadState(state => AwaitsFreshState(_calls[0], ((EntityMachine)state.Machine).Tables)))
+            {
+                RefreshState();
+                return;
+            }
             else if (TryStartBatch(replica))
             {
                 return;
@@ -306,8 +314,23 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         shard.Passivate(this);
     }
 
-    private bool AwaitsImport(ReplicaActor replica) => !replica.Outbox.Paused.IsEmpty && replica.ReadState(state =>
-        ImportHold.DelaysTransactions(((EntityMachine)state.Machine).Tables, state.Outbox.Paused, key.Span, state.Time));
+    private bool AwaitsImport(ReplicaActor replica) => replica.ReadState(state =>
+        ((EntityMachine)state.Machine).Tables is var tables
+        && (Members.IsFrozen(tables, key.Span)
+            || ImportHold.DelaysTransactions(tables, state.Outbox.Paused, key.Span, state.Time)));
+
+    private static bool AwaitsFreshState(PendingCall call, EntityTables tables) =>
+        !call.HasFreshState && PutBackGate.NeedsFreshState(tables, call.Call);
+
+    private void RefreshState()
+    {
+        List<PendingCall> arrived = [.. _calls];
+        shard.Ask(new EntityRequest { Key = key, Load = true }, answer =>
+        {
+            arrived.ForEach(call => call.HasFreshState |= answer.IsDone);
+            OnCaughtUp(answer);
+        });
+    }
 
     private void OnCaughtUp(PeerAnswer answer)
     {
@@ -371,7 +394,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
             while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
             {
-                if (!MayGoOnWithRun(next, tables, row, replica.Outbox.Paused))
+                if (AwaitsFreshState(next, tables) || !MayGoOnWithRun(next, tables, row, replica.Outbox.Paused))
                 {
                     break;
                 }
@@ -386,10 +409,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
                 }
             }
 
-            marks = EntityMarks.Read(tables, key.Span, batch, replica.Engine.State.MachineVersion, replica.Engine.State.Time) with
-            {
-                IsImportHeld = ImportMarks.HoldMessages(replica.Outbox.Paused),
-            };
+            marks = EntityMarks.Read(tables, replica.Outbox.Paused, key.Span, batch);
         }
         catch (InvariantViolationException storeFailed)
         {
@@ -430,16 +450,25 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         call.Run is not { } run || (!run.IsOver && (run.IsNext(call) || NeedsHandler(call, tables, row, paused)));
 
     private bool NeedsHandler(PendingCall call, EntityTables tables, EntityRow row, PausedQueues paused) =>
-        ReceiptTable.FirstReply(tables, key.Span, row, call.Origin, out _) is null && ImportHold.FindReply(tables, paused, call.Call) is null;
+        !PutBackGate.MustWait(tables, call.Call)
+        && ReceiptTable.FirstReply(tables, key.Span, row, call.Origin, out _) is null
+        && FindReplyOfPutBack(call, tables, paused) is null;
+
+    private static CallReply? FindReplyOfPutBack(PendingCall call, EntityTables tables, PausedQueues paused) =>
+        PutBackGate.FindReply(tables, call.Call) ?? ImportHold.FindReply(tables, paused, call.Call);
 
     /// <summary>A receipt is committed, and a horizon only rises, so even a stale replica may answer from them.</summary>
     private bool TryAnswerAtOnce(PendingCall call, EntityTables tables, EntityRow row, bool isCrowded, PausedQueues paused)
     {
-        if (ReceiptTable.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
+        if (PutBackGate.MustWait(tables, call.Call))
+        {
+            AnswerWhileFrozen(call);
+        }
+        else if (ReceiptTable.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
         {
             AnswerRepeat(call, first, isOtherRequest);
         }
-        else if (ImportHold.FindReply(tables, paused, call.Call) is { } unhandled)
+        else if (FindReplyOfPutBack(call, tables, paused) is { } unhandled)
         {
             Runtime.Replies.Respond(call, unhandled, isRecorded: false);
         }
@@ -453,6 +482,18 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
 
         return true;
+    }
+
+    private void AnswerWhileFrozen(PendingCall call)
+    {
+        if (call.IsDelivery)
+        {
+            Runtime.Replies.Respond(call, new CallReply { Kind = ReplyKind.NoRoom }, isRecorded: false);
+        }
+        else
+        {
+            Runtime.Replies.Respond(call, PeerAnswer.Failed(ResponseOutcome.Overloaded, Names.AwaitsImport));
+        }
     }
 
     private void AnswerRepeat(PendingCall call, CallReply first, bool isOtherRequest)

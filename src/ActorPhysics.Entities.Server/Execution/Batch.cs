@@ -5,7 +5,6 @@ using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
-using ActorPhysics.Entities.Server.Reads;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -87,6 +86,7 @@ internal sealed class Batch(
             Commit.ExpectedErasure = Marks.Erasure?.Clock ?? 0;
         }
 
+        Commit.ExpectedPutBack = Marks.Member?.Replacement?.Id ?? 0;
         _ = RunAsync();
     }
 
@@ -163,8 +163,8 @@ internal sealed class Batch(
             // The next message most likely reads too, and would run twice.
             isFull |= hasReadInRun;
 
-            // The next call must see the tombstone, the collections that come back, or the mark of an import.
-            isFull |= outcome is { Erases: true } or { PutBack: not null } or { ImportedAsOf: not 0 };
+            // The next call must see the tombstone, or all that has come back.
+            isFull |= outcome is { Erases: true } or { Replaces: not null };
 
             // It must also know that an edit may have met a condition.
             isFull |= _running.Call.Call.Repair is not null && outcome.Timers.Count > 0;
@@ -216,7 +216,7 @@ internal sealed class Batch(
                 return (unhandled, null);
             }
 
-            if (LateMessages.RestartsErasedChild(call.Call, Marks.Erasure))
+            if (LateMessages.RestartsErasedChild(call.Call, Marks, nowMs))
             {
                 return (new Outcome { Reply = new CallReply { IsErased = true } }, null);
             }
@@ -228,37 +228,26 @@ internal sealed class Batch(
                 return (new Outcome { Reply = new CallReply() }, null);
             }
 
-            WorkSource source = Marks.SourceOf(call.Origin, nowMs);
-            WaitEnds? ends = Marks.EndsFor(call.Call, WaitEnds);
+            WorkSource source = Marks.SourceOf(call.Origin);
+            WaitEnds? ends = EntityMarks.EndsFor(call.Call, WaitEnds);
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
-            var handling = new Handling(known, isLate ? new StoredState(ByteString.Empty) : State, services, now);
-            (Outcome outcome, StoredState after) = await HandleAsync(handling).ConfigureAwait(false);
+            StoredState given = isLate ? new StoredState(ByteString.Empty) : State;
+            (Outcome outcome, StoredState after) =
+                await known.RunAsync(known.IdOf(owner.Key), given, call.Call.Message, services, now: now).ConfigureAwait(false);
             if (isLate)
             {
                 bool outlasts = known.FindHandler(call.Call.Message.Name)?.OutlastsErasure == true;
                 outcome = LateMessages.OnlySendsOf(call.Call, Marks.Erasure, outcome, outlasts);
                 after = State;
             }
-            else if (Marks is { Erasure: { } erasure, IsPutBack: false })
+            else if (!Marks.IsPutBack)
             {
-                LateMessages.RequireNoReturn(call.Call, erasure, exists: !State.Bytes.IsEmpty, outcome, nowMs);
+                LateMessages.RequireNoReturn(call.Call, Marks, exists: !State.Bytes.IsEmpty, outcome, nowMs);
             }
 
             if (!isLate && State.Bytes.IsEmpty && LateMessages.NeedsEntity(call.Call, Marks, Commit, machineVersion))
             {
                 LateMessages.KeepDeleted(owner.Key, outcome, after);
-            }
-
-            if (call.IsDelivery)
-            {
-                if (source.MayRepeat)
-                {
-                    await CheckClockAsync(outcome, handling).ConfigureAwait(false);
-                }
-
-                KeyDoubts.Check(outcome, source, owner.Key, services.Flows.Logger);
-                Marks.MarkSkippedPeriods(outcome, call.Call.Message, source, known);
-                runtime.Types.SubjectWarnings.Check(outcome, known, services.Flows.Logger);
             }
 
             if (Marks.FiringRepeats && call.Origin.TimerToken != 0)
@@ -295,6 +284,11 @@ internal sealed class Batch(
             return new Outcome { Reply = new CallReply(), Steering = call.Repair.Steering };
         }
 
+        if (call.Repair.Replaces is not null && machineVersion < EntityVersions.Release07)
+        {
+            throw new RefusedException("Its shard still has a node of release 0.6.0. Finish the upgrade first.");
+        }
+
         var repair = new StateRepair(runtime.Types, call, Marks, runtime.Services.Time.GetUtcNow());
         (Outcome outcome, StoredState after) = repair.ApplyTo(State, version);
         if (call.Repair is { IsDryRun: false, WantsPlan: false })
@@ -304,7 +298,7 @@ internal sealed class Batch(
                 runtime.Crashes.Pardon(owner.Key);
             }
 
-            if (outcome.Deleted && type is not null)
+            if (outcome is { Deleted: true, Replaces: null } && type is not null)
             {
                 await StepWork.AddToDeletionAsync(outcome, type, type.IdOf(owner.Key), State.Items, runtime.Services).ConfigureAwait(false);
             }
@@ -313,7 +307,7 @@ internal sealed class Batch(
             return outcome;
         }
 
-        if (call.Repair.WantsPlan && outcome.HasState)
+        if (call.Repair.WantsPlan && type is not null && (outcome.HasState || outcome.Replaces is not null))
         {
             try
             {
@@ -379,48 +373,4 @@ internal sealed class Batch(
 
         public void GetResult() => batch._rest = null;
     }
-
-    private ValueTask<(Outcome Outcome, StoredState After)> HandleAsync(Handling handling)
-    {
-        (PendingCall call, Flow flow) = _running;
-        HandlerServices services = handling.Services.Source.MayRepeat
-            ? handling.Services with { Flow = flow, Time = new WatchedClock(runtime.Services.Time, flow) }
-            : handling.Services;
-        return handling.Type.RunAsync(handling.Type.IdOf(owner.Key), handling.State, call.Call.Message, services, now: handling.Now);
-    }
-
-    private async ValueTask CheckClockAsync(Outcome outcome, Handling handling)
-    {
-        Message message = _running.Call.Call.Message;
-        (EntityType known, _, HandlerServices services, _) = handling;
-        if (_running.Flow.HasReadTime)
-        {
-            ClockEffect effect = await ClockDoubts.MarkAsync(outcome, message, services.Source, known, shift => RunShiftedAsync(handling, shift))
-                .ConfigureAwait(false);
-            runtime.Types.ClockWarnings.Check(outcome, known, message.Name, effect, services.Flows.Logger);
-        }
-
-        runtime.Types.ClockWarnings.CheckOtherClocks(outcome, known, message.Name, UnwatchedClocks.MayBeReadBy, services.Flows.Logger);
-    }
-
-    /// <inheritdoc cref="ClockDoubts.ShiftedRun"/>
-    private async ValueTask<Outcome> RunShiftedAsync(Handling handling, TimeSpan shift)
-    {
-        // The run before may have ended on the loop.
-        await new HandlerThread(this);
-        (PendingCall call, Flow before) = _running;
-        _running = new Attempt(call, new Flow(runtime.Services.Flows, owner.Key) { ClockShift = shift, HasUsedClient = before.HasUsedClient });
-        try
-        {
-            RequireNotStuck(call);
-            return (await HandleAsync(handling).ConfigureAwait(false)).Outcome;
-        }
-        catch (Exception) when (!call.IsStuck)
-        {
-            return new Outcome();
-        }
-    }
-
-    /// <summary>What the running call's handler is given.</summary>
-    private readonly record struct Handling(EntityType Type, StoredState State, HandlerServices Services, DateTimeOffset Now);
 }

@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Attempts;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.Collections;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Progress;
 using ActorPhysics.Entities.Transactions;
@@ -146,7 +147,12 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
     /// <summary>Null unless the entity is a process.</summary>
     public WaitEnds? WaitEndsOf(ByteString key) => runtime.Types.Find(key.Span) is { IsProcess: true } ? ReadWaitEnds(key) : null;
 
-    public WaitEnds? ReadWaitEnds(ByteString process) => Read(tables => StepsFeature.Read(tables, process));
+    public WaitEnds? ReadWaitEnds(ByteString process) => Read(tables =>
+    {
+        WaitEnds ends = StepsFeature.Read(tables, process);
+        ends.RewoundAt = RewindsFeature.RewoundAt(tables, Leader!.Outbox.Paused, process.Span);
+        return ends;
+    });
 
     /// <summary>Reads the replica's store. Null unless it leads and the store works.</summary>
     public T? Read<T>(Func<EntityTables, T?> read)

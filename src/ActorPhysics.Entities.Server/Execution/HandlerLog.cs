@@ -60,7 +60,7 @@ internal sealed partial class HandlerLog(NodeCore node)
                 { Steering: Steering.Pause } => "paused",
                 { Steering: Steering.Resume } => "resumed",
                 { Steering: Steering.Retry } => "retried the work of",
-                { Steering: Steering.Confirm } => "confirmed the state of",
+                { Replaces: not null } => "put back",
                 { Erases: true } => "erased",
                 { Deleted: true } => "deleted",
                 _ => "set the state of",

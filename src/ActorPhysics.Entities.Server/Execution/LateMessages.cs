@@ -14,6 +14,9 @@ internal static class LateMessages
     /// <summary>A job has seen its receiver exist. If that is erased now, the message is the earlier one, whatever the clocks say.</summary>
     public const ulong SinceOfJob = 0;
 
+    // For so long after a restore, and until its release, a message may repeat one of the lost history.
+    private const ulong CatchUpMs = 7 * 24 * 3_600_000;
+
     /// <summary>Whether the erased entity owed the message to itself, as it does an answer.</summary>
     public static bool IsOwn(EntityCall call, Tombstone? erasure) =>
         call.Queued is { Number: not 0 } queued && (queued.AfterErasure != 0 || queued.Number < erasure?.Clock);
@@ -56,9 +59,9 @@ internal static class LateMessages
     /// Whether the call would start an erased child again. A restore has brought its tombstone, but not the receipt of its start. That is no
     /// refusal, because the child may have done its work.
     /// </summary>
-    public static bool RestartsErasedChild(EntityCall call, Tombstone? erasure) =>
-        erasure is not null && call is { Message.Name: StepSignal.Start, Queued: not null }
-        && (!StepSignal.In(call.Message).HasGivenId || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin)));
+    public static bool RestartsErasedChild(EntityCall call, EntityMarks marks, ulong nowMs) =>
+        marks.Erasure is not null && call is { Message.Name: StepSignal.Start, Queued: not null }
+        && (!StepSignal.In(call.Message).HasGivenId || MayPrecedeRestore(call, marks, nowMs));
 
     /// <summary>All that counts of a handler that got an own message. A refusal leaves a dead letter, and the sends still go out.</summary>
     /// <param name="outlasts">Whether the type of the message or request has <see cref="OutlastsErasureAttribute"/>.</param>
@@ -73,9 +76,9 @@ internal static class LateMessages
     /// <summary>Another entity's message may be a payment, so it stays with its sender as a dead letter.</summary>
     /// <param name="exists">Whether the handler has found an entity.</param>
     /// <exception cref="RefusedException">The message was sent before the erasure, and its handler stores something.</exception>
-    public static void RequireNoReturn(EntityCall call, Tombstone erasure, bool exists, Outcome outcome, ulong nowMs)
+    public static void RequireNoReturn(EntityCall call, EntityMarks marks, bool exists, Outcome outcome, ulong nowMs)
     {
-        if (call.Queued is not { Number: 0 } queued || outcome.Erases || !Stores(outcome))
+        if (marks.Erasure is not { } erasure || call.Queued is not { Number: 0 } queued || outcome.Erases || !Stores(outcome))
         {
             return;
         }
@@ -93,7 +96,7 @@ internal static class LateMessages
             throw new RefusedException("The entity was erased after this message was sent, and the message would bring it back.");
         }
 
-        if (erasure.IsRepeated && IsSentAgainByRestore(call.Origin))
+        if (!exists && MayPrecedeRestore(call, marks, nowMs))
         {
             throw new RefusedException("A restore has erased the entity, and the former cluster may have sent this before that erasure.");
         }
@@ -136,7 +139,7 @@ internal static class LateMessages
     public static CallReply NoteErasureIn(CallReply reply, EntityCall call, Tombstone? erasure, bool exists)
     {
         if (erasure is not null && call.Queued is { Number: 0 } queued
-            && (!exists || queued.Since < erasure.Time || (erasure.IsRepeated && IsSentAgainByRestore(call.Origin))))
+            && (!exists || queued.Since < erasure.Time))
         {
             reply.IsErased = reply.Kind == ReplyKind.Failed;
             reply.Failure = reply is { Kind: ReplyKind.Refused, Failure: 0 } ? KeptLetters.RefusedByErased : reply.Failure;
@@ -146,7 +149,9 @@ internal static class LateMessages
     }
 
     /// <summary>The former cluster may have sent it before the erasure. A requeue is an operator's decision to deliver it all the same.</summary>
-    private static bool IsSentAgainByRestore(Origin origin) => origin.HeadStartMs > 0 && !origin.Receipt.Span.Contains((byte)'#');
+    private static bool MayPrecedeRestore(EntityCall call, EntityMarks marks, ulong nowMs) =>
+        marks is { Erasure.IsRepeated: true, IsPutBack: false } && nowMs - Math.Min(nowMs, CatchUpMs) < marks.RewoundAt
+        && !call.Origin.Receipt.Span.Contains((byte)'#');
 
     private static bool TellsOfFailure(Message message) =>
         message.Parts.Append(message).Any(static each => each.Answer is { HasBody: false, IsCancelled: false });

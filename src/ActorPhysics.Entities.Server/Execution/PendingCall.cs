@@ -30,6 +30,9 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// <summary>Set after its batch was refused as a whole, which may be another call's fault.</summary>
     public bool RunsAlone { get; set; }
 
+    /// <summary>Whether a linearizable read has begun and ended since it arrived.</summary>
+    public bool HasFreshState { get; set; }
+
     /// <summary>Its handler did not return in time, and is not run again.</summary>
     public bool IsStuck { get; set; }
 

@@ -13,7 +13,7 @@ internal static class RepairPlans
     private const int StepBytes = 96;
 
     /// <param name="batch">The repair is its first call.</param>
-    /// <param name="outcome">It has a state.</param>
+    /// <param name="outcome">It has a state, or puts the entity back to none.</param>
     /// <exception cref="RequestException">A shard did not answer.</exception>
     public static async Task<RepairPlan> MakeAsync(EntityRuntime runtime, Batch batch, Outcome outcome, bool withCommit)
     {

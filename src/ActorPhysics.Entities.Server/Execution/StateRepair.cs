@@ -1,9 +1,7 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
-using ActorPhysics.Entities.Server.Backups;
-using ActorPhysics.Entities.Server.Machine.Steps;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization.Json;
 using ActorPhysics.Serialization.Stored;
@@ -14,40 +12,33 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Execution;
 
 /// <summary>
-/// Turns an operator's put or delete into an outcome, in place of a handler. The present state may be unreadable.
+/// Turns an operator's put, delete or put-back into an outcome, in place of a handler. The present state may be unreadable.
 /// The outcome is committed like any other, so indexes, unique values and watches follow.
 /// </summary>
 internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks, DateTimeOffset now)
 {
     private Repair Repair => call.Repair;
 
-    private ulong ImportedAsOf => Repair.PutBack is not null ? Repair.AsOf : 0;
-
     /// <param name="version">Of <paramref name="before"/>.</param>
     /// <exception cref="RefusedException">The entity has another version, or the state would not be stored as it is given.</exception>
     /// <exception cref="EntityException">This build cannot read or store the state.</exception>
     public (Outcome Outcome, StoredState After) ApplyTo(StoredState before, ulong version)
     {
-        if (Repair.NeedsHold && !marks.IsImportHeld)
-        {
-            throw new RefusedException("The import's pause has ended.") { Kind = RefusalKind.ImportPauseEnded };
-        }
-
-        if (Repair.OnlyResends)
-        {
-            return (Resend(version), before);
-        }
-
         // An entity of a type that this build has dropped can still be deleted.
         ByteString after = !call.Message.Json.IsEmpty ? ToStored(before.Bytes)
             : version != 0 || types.Find(call.Key.Span) is not null ? ByteString.Empty
             : throw UnknownType();
 
+        bool isSame = JsonEscapes.AreSame(after.Span, before.Bytes.Span);
+        if (Repair.Replaces is { } replacement)
+        {
+            return PutBack(replacement, before, after, isSame ? null : version);
+        }
+
         // Whatever the version, so that an import can be run again. A deleted entity may still have events to erase.
-        bool isSame = JsonEscapes.AreSame(after.Span, before.Bytes.Span) && HasSameContents(version);
         if (isSame && !Repair.Erases)
         {
-            return LeaveAlone(before);
+            return (new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }, before);
         }
 
         if (!after.IsEmpty)
@@ -64,52 +55,14 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             return (deletion, new StoredState(after));
         }
 
-        Outcome outcome = Repair.PutBack is null
-            ? new Outcome { Reply = reply, State = after, Events = { MarksOfEdit(version) } }
-            : PutBackOf(reply, after);
+        var outcome = new Outcome { Reply = reply, State = after, Events = { MarksOfEdit(version) } };
         if (types.Find(call.Key.Span) is { IsProcess: true } type)
         {
-            Outcome needs = ProcessRepair.Complete(type, type.IdOf(call.Key), before.Bytes, after, Repair.PutBack, now, marks.Restores.WasPutBack);
-            outcome.PutBack = needs.PutBack;
-            outcome.Timers.Add(needs.Timers);
-            if (outcome.PutBack is not null)
-            {
-                ulong asOf = Repair.AsOf > 0 ? Repair.AsOf : StepJson.TimeOf(after.Span, "stepSince"u8);
-                outcome.PutBack = new PutBack(outcome.PutBack) { AsOf = Math.Max(1, asOf) };
-            }
+            bool hasHistory = version != 0 || marks.HasReceipts;
+            outcome.Timers.Add(ProcessRepair.TimersAfterEdit(type, type.IdOf(call.Key), before.Bytes, after, hasHistory, now));
         }
 
-        if (outcome.PutBack is not null && version != 0)
-        {
-            outcome.PutBack = ImportedWork.WithOwnUpgrade(outcome.PutBack, Repair.AsOf, marks.Restores);
-        }
-
-        bool keepsTimers = version != 0 && Repair.AsOf > 0 && outcome.PutBack is { ReplacesTimers: false };
-        if (keepsTimers)
-        {
-            outcome.PutBack = new PutBack(outcome.PutBack) { KeepsTimersSince = Repair.AsOf };
-        }
-
-        // A repair that names the present version edits the present state. Any other may take a put-back back.
-        bool mayTakeBack = marks.Restores.WasPutBack && !(Repair.HasVersion && version != 0);
-        if (Repair.StateClock != 0 || mayTakeBack)
-        {
-            outcome.StateClock = Repair.StateClock;
-        }
-
-        outcome.ImportedAsOf = ImportedAsOf;
-        if (marks.IsImportHeld && outcome is { ImportedAsOf: not 0, StateClock: not 0 })
-        {
-            outcome.PutBack = new PutBack(outcome.PutBack) { ForgetsSince = ImportedAsOf };
-        }
-
-        if (Repair is { RestoresErased: true, PutBack: null } && marks is { Erasure.IsRepeated: true, IsPutBack: false })
-        {
-            // A state alone also ends the wait of the entity's messages.
-            (outcome.PutBack ??= new PutBack()).Token = marks.Erasure.Clock;
-        }
-
-        return (outcome, new StoredState(after, Items: Repair.PutBack is null ? before.Items : null));
+        return (outcome, new StoredState(after, Items: before.Items));
     }
 
     /// <summary>Some editors save an accent as a combining character. Without ICU, <c>IsNormalized</c> misses that.</summary>
@@ -127,81 +80,63 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
             ? []
             : [new Message { Name = EntityRequests.PutBackEvent, Json = ByteString.CopyFromUtf8("{}") }];
 
-    private Outcome Resend(ulong version)
+    /// <param name="changedVersion">The present version; null if the state stays the same.</param>
+    private (Outcome Outcome, StoredState After) PutBack(
+        Replacement replacement, StoredState before, ByteString after, ulong? changedVersion)
     {
-        if (types.Find(call.Key.Span) is null)
+        if (!Repair.IsDryRun && (marks.Member is not { } member || !Members.AwaitsReplacement(member, replacement.Id)))
         {
-            throw UnknownType();
+            return marks.Member?.Replacement?.Id == replacement.Id
+                ? (new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } }, before)
+                : throw new RefusedException("Another import, or 'entities thaw', has taken it from this import.");
         }
 
-        if (version != 0 && Repair.PutBack is { Awaited.Count: > 0 })
+        RequireNotErased(version: 0);
+        if (changedVersion is { } version)
         {
-            throw new RefusedException(
-                "It had been deleted at the time of the backup, and exists here. Its present state would get the answers that it awaited "
-                + "then. Delete it first, or remove 'awaited' from its line.");
+            RequireVersion(version);
         }
 
-        if (marks.Erasure is { } erasure && erasure.Time > Repair.AsOf && !Repair.RestoresErased)
+        var outcome = new Outcome
         {
-            throw new RefusedException($"It was erased at {TextOf(erasure.Time)}. To send its messages all the same, pass --with-erased.");
+            Reply = new CallReply { Json = Names.RepairChanged },
+            Replaces = new Replacement(replacement),
+        };
+        outcome.Replaces.Collections.Clear();
+        if (after.IsEmpty)
+        {
+            outcome.Deleted = true;
+        }
+        else
+        {
+            RequireFit(types.Find(call.Key.Span)!, replacement, after);
+            outcome.State = after;
         }
 
-        // A line without the time of a backup has nothing to send again.
-        if (ImportedAsOf == 0)
+        if (!after.IsEmpty || !before.Bytes.IsEmpty)
         {
-            return new Outcome { Reply = new CallReply { Json = Names.RepairUnchanged } };
+            ByteString json = ByteString.CopyFromUtf8($$"""{"asOf":"{{TextOf(replacement.AsOf)}}"}""");
+            outcome.Events.Add(new Message { Name = EntityRequests.PutBackEvent, Json = json });
         }
 
-        var work = new PutBack(Repair.PutBack) { ForgetsSince = marks.IsImportHeld && version == 0 ? ImportedAsOf : 0 };
-        return new Outcome { Reply = new CallReply { Json = Names.RepairChanged }, Resends = work, ImportedAsOf = ImportedAsOf };
+        return (outcome, new StoredState(after));
     }
 
-    /// <summary>An import's hold covers the entity all the same. A new version stops the transactions that have read it already.</summary>
-    private (Outcome Outcome, StoredState After) LeaveAlone(StoredState before)
+    private void RequireFit(EntityType type, Replacement replacement, ByteString state)
     {
-        var reply = new CallReply { Json = Names.RepairUnchanged };
-        if (!marks.IsImportHeld || ImportedAsOf == 0 || Repair is { IsDryRun: true } or { WantsPlan: true })
+        foreach (CollectionEdits given in replacement.Collections)
         {
-            return (new Outcome { Reply = reply }, before);
+            if (type.Collections.GetValueOrDefault(given.Name)?.IsList == !given.IsList)
+            {
+                throw new RefusedException(
+                    $"'{given.Name}' is a {(given.IsList ? "map" : "list")} in this build, and not in the line.");
+            }
         }
 
-        ByteString same = ByteString.CopyFrom(before.Bytes.Span);
-        return (new Outcome { Reply = reply, State = same, IsRewrite = true, ImportedAsOf = ImportedAsOf }, before with { Bytes = same });
-    }
-
-    /// <summary>
-    /// Other entities may count a timer's firings, so one that has gone on is a difference unless its work may be done twice. So is a handled
-    /// message, whose repeat the entity may have to pass on, one under way whose other half the import may undo, and one that only
-    /// the line has had.
-    /// </summary>
-    private bool HasSameContents(ulong version)
-    {
-        if (Repair.PutBack is null or { Sent.Count: > 0 } || Repair.SameAtVersion != version || marks.HasHandledSinceBackup
-            || marks is { IsImportHeld: true, HasYoungerMessages: true } or { IsLineOfDiscardedHistory: true })
+        if (type.IsProcess)
         {
-            return Repair.PutBack is null;
+            ProcessRepair.RequireWhole(type, type.IdOf(call.Key), state);
         }
-
-        return version == 0 || Repair.AsOf == 0 || types.Find(call.Key.Span) is not { } type
-            || marks.FiredSinceBackup?.All(timer => TimerDoubt.MaySkip(timer.Name, type.FindHandler(timer.Message.Name))) == true;
-    }
-
-    private Outcome PutBackOf(CallReply reply, ByteString state)
-    {
-        if (Repair.PutBack.IsStaged && Repair.PutBack.Token != marks.PutBackToken)
-        {
-            throw new RefusedException(Names.PutBackOvertaken) { Kind = RefusalKind.PutBackOvertaken };
-        }
-
-        IReadOnlyDictionary<string, CollectionType> declared = types.Find(call.Key.Span)!.Collections;
-        if (Repair.PutBack.Collections.FirstOrDefault(each => declared.GetValueOrDefault(each.Name)?.IsList == !each.IsList) is { } other)
-        {
-            throw new RefusedException($"'{other.Name}' is a {(other.IsList ? "map" : "list")} in this build, and not in the line.");
-        }
-
-        string json = Repair.AsOf == 0 ? "{}" : $$"""{"asOf":"{{TextOf(Repair.AsOf)}}"}""";
-        var mark = new Message { Name = EntityRequests.PutBackEvent, Json = ByteString.CopyFromUtf8(json) };
-        return new Outcome { Reply = reply, State = state, PutBack = Repair.PutBack, Events = { mark } };
     }
 
     /// <summary>An entity that has begun again after its erasure can be repaired like any other.</summary>
@@ -215,7 +150,8 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         bool isOfNewEntity = version != 0 && (!Repair.HasForm || Repair.Version == version);
         if (!isOfNewEntity)
         {
-            throw new RefusedException($"It was erased at {TextOf(erasure.Time)}. To bring it back all the same, pass --with-erased.");
+            string reason = $"It was erased at {TextOf(erasure.Time)}. To bring it back all the same, pass --with-erased.";
+            throw new RefusedException(reason) { Kind = RefusalKind.Erased };
         }
     }
 
@@ -236,11 +172,6 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
     {
         EntityType type = types.Find(call.Key.Span) ?? throw UnknownType();
         string id = Names.RequireId(type.IdOf(call.Key));
-        if (Repair.UndoesStart)
-        {
-            LoadedState unstarted = type.Load(id, ByteString.Empty);
-            return type.Save(id, unstarted, unstarted.Value, evenIfUnchanged: true)!;
-        }
 
         if (before.IsEmpty && !Repair.Converts && MayBeMistyped(id))
         {

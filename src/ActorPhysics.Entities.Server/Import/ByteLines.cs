@@ -13,24 +13,6 @@ internal sealed class ByteLines(Stream input)
     /// <summary>The bytes of the lines that were read so far.</summary>
     public long Position { get; private set; }
 
-    /// <summary>How many lines hold an object, found by reading the file ahead; 0 for a pipe.</summary>
-    public static long CountObjects(Stream file)
-    {
-        if (!file.CanSeek)
-        {
-            return 0;
-        }
-
-        long count = 0;
-        for (var lines = new ByteLines(file); lines.TryRead(out ReadOnlyMemory<byte> line);)
-        {
-            count += line.Span.Contains((byte)'{') ? 1 : 0;
-        }
-
-        file.Position = 0;
-        return count;
-    }
-
     /// <summary>A line ends with LF, CR or both. Returns false at the end of the stream.</summary>
     /// <param name="line">Valid until the next call.</param>
     public bool TryRead(out ReadOnlyMemory<byte> line)

@@ -1,9 +1,9 @@
 using System.Buffers;
+using System.IO.Hashing;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization.Json;
 using ActorPhysics.Serialization.Stored;
@@ -13,67 +13,75 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Import;
 
 /// <summary>
-/// The maps, lists and timers in a line of an export. An item is its stored text in a string, whose white space and numbers no tool for JSON changes.
+/// What a line from a backup has beside its state. An item is its stored text in a string, whose white space and numbers
+/// no tool for JSON changes.
 /// </summary>
-internal static class EntityContents
+/// <param name="Timers">Those that handlers have set; null to keep the present ones.</param>
+/// <param name="Work">The pending work, dead letters and receipts, which nobody can edit.</param>
+internal sealed record EntityContents(CollectionEdits[] Collections, TimerRow[]? Timers, OwnedWork Work)
 {
-    public const string Awaited = "awaited";
-    public const string Sent = "sent";
+    public const string WorkMember = "work";
 
-    private const string Collections = "collections";
-    private const string Timers = "timers";
-
-    // A process's delay a second time, because it belongs to the state, and must keep its cause in a line whose timers were removed.
-    private const string Delay = "delay";
-
+    private const string CollectionsMember = "collections";
+    private const string TimersMember = "timers";
     private const int ShownNameLength = 80;
 
-    public static string[] Members => [Collections, Timers, Awaited, Sent, Delay];
+    public static string[] Members => [CollectionsMember, TimersMember, WorkMember];
+
+    public static EntityContents None => new([], [], new OwnedWork());
+
+    public long Bytes => Collections.SelectMany(static each => each.Items).Concat<IMessage>(Timers ?? []).Concat(Work.Rows)
+        .Sum(static row => (long)row.CalculateSize());
 
     /// <summary>The members, each after a comma.</summary>
-    public static string Write(PutBack contents) => WriteMembers(json =>
+    public string Write(EntityRow row, ulong asOf) => WriteMembers(json =>
     {
-        json.WriteStartObject(Collections);
-        foreach (CollectionEdits collection in contents.Collections)
+        if (row.Version != 0)
         {
-            Write(json, collection);
+            json.WriteStartObject(CollectionsMember);
+            Array.ForEach(Collections, collection => Write(json, collection));
+            json.WriteEndObject();
+            json.WriteStartObject(TimersMember);
+            foreach (TimerRow timer in Timers ?? [])
+            {
+                json.WriteBase64String(timer.Name, new TimerRow(timer) { Name = "" }.ToByteArray());
+            }
+
+            json.WriteEndObject();
         }
 
-        json.WriteEndObject();
-        Write(json, Timers, contents.Timers.Select(Named));
-        if (contents.Timers.FirstOrDefault(timer => timer.Name == StepRunner.DelayTimer) is { } delay)
-        {
-            Write(json, Delay, [Named(delay)]);
-        }
-
-        WriteWork(json, contents);
+        byte[] work = Work.ToByteArray();
+        json.WriteBase64String(WorkMember, [.. SealOf(row.Key, asOf, work), .. work]);
     });
 
-    /// <summary>Only what is awaited and sent, of which there must be some.</summary>
-    public static string WriteWork(PutBack contents) => WriteMembers(json => WriteWork(json, contents));
-
-    /// <summary>Null if the line has none of the members.</summary>
-    /// <exception cref="FormatException">One is not as an export writes it.</exception>
-    public static PutBack? Read(JsonElement line)
+    /// <exception cref="FormatException">A member is not as an export writes it.</exception>
+    public static EntityContents Read(JsonElement line, ByteString key, ulong asOf, bool isDeleted)
     {
-        var contents = new PutBack
+        OwnedWork work = ReadWork(line.GetProperty(WorkMember), key, asOf) ?? throw new FormatException(
+            $"Its '{WorkMember}' is not as it was exported for this type, id and 'asOf'. To set only the state, "
+            + $"filter the file with {EntityLine.StatesOnly}");
+        if (isDeleted)
         {
-            ReplacesCollections = line.TryGetProperty(Collections, out JsonElement collections),
-            ReplacesTimers = line.TryGetProperty(Timers, out JsonElement timers),
-        };
-        contents.Collections.Add(contents.ReplacesCollections ? ReadEach(collections, Collections, ReadCollection) : []);
-        contents.Timers.Add(contents.ReplacesTimers ? ReadEach(timers, Timers, ReadTimer) : []);
-        contents.Timers.Add(!contents.ReplacesTimers && line.TryGetProperty(Delay, out JsonElement delay) ? ReadEach(delay, Delay, ReadTimer) : []);
-        contents.Awaited.Add(line.TryGetProperty(Awaited, out JsonElement awaited) ? ReadEach(awaited, Awaited, ReadAwaited) : []);
-        contents.Sent.Add(line.TryGetProperty(Sent, out JsonElement sent) ? ReadEach(sent, Sent, ReadSent) : []);
-        return Array.Exists(Members, member => line.TryGetProperty(member, out _)) ? contents : null;
+            return None with { Work = work };
+        }
+
+        return new EntityContents(
+            line.TryGetProperty(CollectionsMember, out JsonElement collections)
+                ? ReadEach(collections, CollectionsMember, ReadCollection)
+                : throw new FormatException($"It lacks '{CollectionsMember}', which a put-back replaces with the state."),
+            line.TryGetProperty(TimersMember, out JsonElement timers) ? ReadEach(timers, TimersMember, ReadTimer) : null,
+            work);
     }
 
-    private static void WriteWork(Utf8JsonWriter json, PutBack contents)
-    {
-        Write(json, Awaited, contents.Awaited);
-        Write(json, Sent, contents.Sent);
-    }
+    /// <summary>The ids in the work are those of one entity, and fit only the receipts of one instant.</summary>
+    private static byte[] SealOf(ByteString key, ulong asOf, ReadOnlySpan<byte> work) =>
+        XxHash64.Hash(work, (long)XxHash64.HashToUInt64(key.Span, (long)asOf));
+
+    private static OwnedWork? ReadWork(JsonElement text, ByteString key, ulong asOf) =>
+        text.ValueKind == JsonValueKind.String && text.TryGetBytesFromBase64(out byte[]? bytes) && bytes.Length >= sizeof(ulong)
+        && bytes.AsSpan().StartsWith(SealOf(key, asOf, bytes.AsSpan(sizeof(ulong))))
+            ? EntityRequests.Parse(OwnedWork.Parser, bytes.AsSpan(sizeof(ulong)))
+            : null;
 
     private static string WriteMembers(Action<Utf8JsonWriter> write)
     {
@@ -86,27 +94,6 @@ internal static class EntityContents
         }
 
         return "," + TerminalText.Escape(JsonEscapes.Compact(ByteString.CopyFrom(text.WrittenSpan[1..^1])).ToStringUtf8());
-    }
-
-    private static (string Name, IMessage Row) Named(TimerRow timer) => (timer.Name, new TimerRow(timer) { Name = "" });
-
-    private static void Write(Utf8JsonWriter json, string member, IEnumerable<(string Name, IMessage Row)> rows)
-    {
-        json.WriteStartObject(member);
-        foreach ((string name, IMessage row) in rows)
-        {
-            json.WriteBase64String(name, row.ToByteArray());
-        }
-
-        json.WriteEndObject();
-    }
-
-    private static void Write(Utf8JsonWriter json, string member, IList<AwaitedWork> all)
-    {
-        if (all.Count > 0)
-        {
-            Write(json, member, all.Select((work, place) => ($"{place:000} {work.Send.Message.Name}", (IMessage)work)));
-        }
     }
 
     private static void Write(Utf8JsonWriter json, CollectionEdits collection)
@@ -169,15 +156,6 @@ internal static class EntityContents
             ? new Item { Key = key, Value = stored }
             : throw new FormatException($"An item has more than {EntityType.MaxOutcomeBytes} bytes.");
     }
-
-    private static AwaitedWork ReadAwaited(JsonProperty member)
-    {
-        AwaitedWork work = AwaitedWork.Parser.WithDiscardUnknownFields(discardUnknownFields: true).ParseFrom(member.Value.GetBytesFromBase64());
-        return EntityRequests.IsValidInPutBack(work) ? work : throw new FormatException("It is incomplete.");
-    }
-
-    private static AwaitedWork ReadSent(JsonProperty member) =>
-        ReadAwaited(member) is var work && EntityRequests.IsValidAsSent(work) ? work : throw new FormatException("It is no message.");
 
     private static TimerRow ReadTimer(JsonProperty member)
     {

@@ -1,16 +1,14 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Server.Import;
 
-/// <summary>Puts the entities of a JSON Lines file. A bad line is named, and the others go on.</summary>
-internal sealed class EntityImport(
-    EntityRepairer repairer, ImportedRepeats repeats, TextWriter output, TextWriter notes)
+/// <summary>Applies or tries the lines of a file, in an order that their unique values allow. A bad line is named, and the others go on.</summary>
+internal sealed class EntityImport(EntityRepairer repairer, TextWriter output, TextWriter notes)
 {
     private const int LinesPerReport = 10_000;
     private const int StepsPerReport = 500;
@@ -26,7 +24,7 @@ internal sealed class EntityImport(
 
     // Of the blocked lines, or in a dry run of all that take or give up a unique value.
     private readonly ConcurrentQueue<PlannedLine> _plans = [];
-    private readonly SkippingTimers _skipping = new();
+    private readonly ConcurrentDictionary<ByteString, bool> _erased = [];
     private long _blockedBytes;
     private int _bytesUnderWay;
     private long _changed;
@@ -34,24 +32,42 @@ internal sealed class EntityImport(
     private long _bad;
     private long _ended;
 
-    /// <summary>Returns whether every line was good.</summary>
-    /// <exception cref="RequestException">The cluster did not answer, or refuses all repairs.</exception>
-    public async Task<bool> RunAsync(Stream file, CancellationToken cancellation)
-    {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        long fileBytes = file.CanSeek ? file.Length : 0;
-        var lines = new ByteLines(file);
+    public long Changed => _changed;
 
-        // A read from a pipe cannot be cancelled, and the process then ends without it.
-        await using var onInterrupt = cancellation.Register(repeats.WarnIfPaused).ConfigureAwait(false);
+    /// <summary>The lines that were refused.</summary>
+    public long Bad => _bad;
+
+    /// <summary>The entities of those among them that were refused for an erasure.</summary>
+    public ICollection<ByteString> Erased => _erased.Keys;
+
+    /// <summary>Edits the entities of a file, and returns whether every line was good.</summary>
+    /// <inheritdoc cref="ApplyAsync" path="/exception"/>
+    public async Task<bool> RunAsync(ImportFile file, CancellationToken cancellation)
+    {
         try
         {
-            foreach ((long number, EntityLine read, bool isOnly) in WithLookAhead(ReadLines(lines)))
+            await ApplyAsync(file.Read(Refuse), file.Bytes, cancellation).ConfigureAwait(false);
+            return _bad == 0;
+        }
+        finally
+        {
+            string changed = repairer.IsDryRun ? "would change" : "changed";
+            await output.WriteLineAsync($"{_changed} {changed}, {_unchanged} unchanged, {_bad} refused", CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <exception cref="RequestException">The cluster did not answer, or refuses all repairs.</exception>
+    public async Task ApplyAsync(IEnumerable<NumberedLine> lines, long fileBytes, CancellationToken cancellation)
+    {
+        try
+        {
+            foreach ((long number, EntityLine line, long position) in lines)
             {
                 cancellation.ThrowIfCancellationRequested();
-                EntityLine line = await repeats.PrepareAsync(read, isOnly, cancellation).ConfigureAwait(false);
-                _underWay.Enqueue((PutAsync(number, line, stop.Token), number, line.Bytes, lines.Position));
-                _bytesUnderWay += line.Bytes;
+                int bytes = line.Bytes;
+                _underWay.Enqueue((PutAsync(number, line, cancellation), number, bytes, position));
+                _bytesUnderWay += bytes;
                 repairer.Pace.OnLineBegun();
                 await MakeRoomAsync(fileBytes, cancellation).ConfigureAwait(false);
             }
@@ -63,14 +79,6 @@ internal sealed class EntityImport(
 
             await PlanBlockedAsync(cancellation).ConfigureAwait(false);
             await FollowPlansAsync(cancellation).ConfigureAwait(false);
-            return await repeats.FinishAsync(_changed + _unchanged + _bad, isPartial: _changed > 0 && _bad > 0, cancellation)
-                .ConfigureAwait(false) && _bad == 0;
-        }
-        catch (RefusedException refusal) when (HasLostPause(refusal))
-        {
-            _blocked.Clear();
-            repeats.ReportLostPause();
-            return false;
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException && cancellation.IsCancellationRequested)
         {
@@ -79,45 +87,11 @@ internal sealed class EntityImport(
         }
         finally
         {
-            await stop.CancelAsync().ConfigureAwait(false);
             await Task.WhenAll(_underWay.Select(each => each.Put)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach ((long number, (EntityLine line, string refusal)) in _blocked.OrderBy(each => each.Key))
             {
                 Refuse(number, $"{line.Key.ToStringUtf8()}: {refusal}");
             }
-
-            _skipping.Warn(notes);
-            repeats.WarnIfPaused();
-            string changed = repairer.IsDryRun ? "would change" : "changed";
-            await output.WriteLineAsync(
-                $"{_changed} {changed}, {_unchanged} unchanged, {_bad} refused",
-                CancellationToken.None)
-                .ConfigureAwait(false);
-        }
-    }
-
-    public static void WarnOfAwaited(ByteString key, TextWriter notes) => notes.WriteLine(TerminalText.Escape(
-        $"check {key.ToStringUtf8()}: it was waiting for an answer or for its own message, "
-        + "which does not come a second time. "
-        + "If it had asked an entity that you put back too, that one may lack the request"));
-
-    private static bool HasLostPause(Exception fault) => fault is RefusedException { Kind: RefusalKind.ImportPauseEnded };
-
-    /// <summary>Keeps the first line back until it knows whether that is the only one.</summary>
-    private static IEnumerable<(long Number, EntityLine Line, bool IsOnly)> WithLookAhead(IEnumerable<(long Number, EntityLine Line)> lines)
-    {
-        using IEnumerator<(long Number, EntityLine Line)> next = lines.GetEnumerator();
-        if (!next.MoveNext())
-        {
-            yield break;
-        }
-
-        (long number, EntityLine first) = next.Current;
-        bool hasMore = next.MoveNext();
-        yield return (number, first, !hasMore);
-        for (; hasMore; hasMore = next.MoveNext())
-        {
-            yield return (next.Current.Number, next.Current.Line, false);
         }
     }
 
@@ -136,7 +110,6 @@ internal sealed class EntityImport(
         }
     }
 
-    /// <param name="fileBytes">0 if the size is unknown.</param>
     private async ValueTask AwaitOldestAsync(long fileBytes)
     {
         (Task put, long number, int bytes, long position) = _underWay.Dequeue();
@@ -145,7 +118,7 @@ internal sealed class EntityImport(
         {
             await put.ConfigureAwait(false);
         }
-        catch (RequestException fault) when (!HasLostPause(fault))
+        catch (RequestException)
         {
             await notes.WriteLineAsync(
                 $"the import stops at line {number}; lines near it may be applied without being counted. Run it again to finish it")
@@ -156,7 +129,7 @@ internal sealed class EntityImport(
         if (++_ended % LinesPerReport == 0)
         {
             double rate = position / 1e6 / Stopwatch.GetElapsedTime(_began).TotalSeconds;
-            string share = fileBytes > 0 ? $" ({100 * position / fileBytes}%)" : "";
+            string share = $" ({100 * position / fileBytes}%)";
             await notes.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{_ended} lines done{share}, {rate:0.0} MB a second"))
                 .ConfigureAwait(false);
         }
@@ -173,14 +146,13 @@ internal sealed class EntityImport(
             $"trying {_blocked.Count} lines again, whose unique values were taken",
             CancellationToken.None)
             .ConfigureAwait(false);
-        var atOnce = new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellation };
-        await Parallel.ForEachAsync(_blocked.Keys, atOnce, async (number, token) =>
+        await Concurrently.ForEachAsync(_blocked.Keys.Order(), atOnce: 32, async number =>
         {
             EntityLine line = _blocked[number].Line;
             RepairPlan? plan = null;
             try
             {
-                plan = await repairer.PlanAsync(line, token).ConfigureAwait(false);
+                plan = await repairer.PlanAsync(line, cancellation).ConfigureAwait(false);
             }
             catch (Exception fault) when (fault is RefusedException or EntityException)
             {
@@ -206,19 +178,16 @@ internal sealed class EntityImport(
 
             try
             {
-                bool isChanged = repairer.IsDryRun || await ApplyAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation)
+                bool isChanged = repairer.IsDryRun || await ApplyTogetherAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation)
                     .ConfigureAwait(false);
                 foreach (PlannedLine line in step)
                 {
-                    if (_blocked.Remove(line.Number, out (EntityLine Line, string) blocked))
-                    {
-                        repeats.NoteApplied(blocked.Line, isChanged);
-                    }
+                    _blocked.Remove(line.Number, out _);
 
                     Count(line.Key, isChanged);
                 }
             }
-            catch (Exception fault) when (fault is RefusedException or EntityException && !HasLostPause(fault))
+            catch (Exception fault) when (fault is RefusedException or EntityException)
             {
                 order.Refused.AddRange(step.Select(line => (line, fault.Message)));
             }
@@ -231,7 +200,7 @@ internal sealed class EntityImport(
         }
     }
 
-    private async Task<bool> ApplyAsync(EntityLine[] lines, CancellationToken cancellation)
+    private async Task<bool> ApplyTogetherAsync(EntityLine[] lines, CancellationToken cancellation)
     {
         if (lines is [var only])
         {
@@ -244,70 +213,6 @@ internal sealed class EntityImport(
 
     private bool TryReserveRetry(EntityLine line) => Interlocked.Add(ref _blockedBytes, line.Bytes) - line.Bytes <= MaxBlockedBytes;
 
-    private IEnumerable<(long Number, EntityLine Line)> ReadLines(ByteLines lines)
-    {
-        Dictionary<ByteString, long> firstLines = [];
-        bool isEmpty = true;
-        for (long number = 1; lines.TryRead(out ReadOnlyMemory<byte> text); number++)
-        {
-            text = text.Span.StartsWith(Encoding.UTF8.Preamble) ? text[Encoding.UTF8.Preamble.Length..] : text;
-            ReadOnlySpan<byte> trimmed = text.Span[Ascii.TrimStart(text.Span)];
-            if (number == 1 && FindOtherFormat(trimmed) is { } format)
-            {
-                throw new FormatException(
-                    $"the file must have one JSON object on each line, in UTF-8; line 1 shows that it is {format}");
-            }
-
-            isEmpty &= trimmed.IsEmpty;
-            if (trimmed.IsEmpty || TryRead(number, text) is not { } line)
-            {
-                continue;
-            }
-
-            if (firstLines.TryAdd(line.Key, number))
-            {
-                yield return (number, line);
-            }
-            else
-            {
-                Refuse(number, $"{line.Key.ToStringUtf8()} is in line {firstLines[line.Key]} too.");
-            }
-        }
-
-        if (isEmpty)
-        {
-            throw new FormatException("the file is empty, as after an export that has failed");
-        }
-    }
-
-    /// <summary>In such a file every line would be refused.</summary>
-    private static string? FindOtherFormat(ReadOnlySpan<byte> firstLine) => firstLine[Ascii.TrimEnd(firstLine)] switch
-    {
-        [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [0, ..] or [_, 0, ..] => "in UTF-16. Save it as UTF-8",
-        [(byte)'[', ..] => "an array. Convert it with jq -c '.[]'",
-        [(byte)'{'] => "indented. Convert it with jq -c .",
-        _ => null,
-    };
-
-    private EntityLine? TryRead(long number, ReadOnlyMemory<byte> text)
-    {
-        try
-        {
-            var line = EntityLine.Read(text);
-            if (line.LacksAwaited)
-            {
-                WarnOfAwaited(line.Key, notes);
-            }
-
-            return line;
-        }
-        catch (Exception fault) when (fault is FormatException or EntityException)
-        {
-            Refuse(number, fault.Message);
-            return null;
-        }
-    }
-
     private async Task PutAsync(long number, EntityLine line, CancellationToken cancellation)
     {
         try
@@ -316,8 +221,6 @@ internal sealed class EntityImport(
                 .ConfigureAwait(false) : null;
             bool isChanged = repairer.IsDryRun ? plan is not null : await repairer.RepairAsync(line, cancellation)
                 .ConfigureAwait(false);
-            CountWork(isChanged ? line.Contents : null);
-            repeats.NoteApplied(line, isChanged);
             if (plan is { Claims.Count: > 0 } or { Freed.Count: > 0 })
             {
                 _plans.Enqueue(new PlannedLine(number, line.Key, plan));
@@ -329,19 +232,17 @@ internal sealed class EntityImport(
         }
         catch (RefusedException refusal) when (refusal.Kind == RefusalKind.ValueTaken && TryReserveRetry(line))
         {
-            CountWork(line.Contents);
             _blocked[number] = (line, refusal.Message);
         }
-        catch (Exception fault) when (fault is RefusedException or EntityException && !HasLostPause(fault))
+        catch (Exception fault) when (fault is RefusedException or EntityException)
         {
+            if (fault is RefusedException { Kind: RefusalKind.Erased })
+            {
+                _erased[line.Key] = true;
+            }
+
             Refuse(number, $"{line.Key.ToStringUtf8()}: {fault.Message}");
         }
-    }
-
-    private void CountWork(PutBack? contents)
-    {
-        _skipping.Count(contents);
-        repeats.Count(contents);
     }
 
     private void Count(ByteString key, bool isChanged)
@@ -353,9 +254,9 @@ internal sealed class EntityImport(
         }
     }
 
-    private void Refuse(long number, string reason)
+    public void Refuse(long number, string reason)
     {
         Interlocked.Increment(ref _bad);
-        notes.WriteLine(TerminalText.Escape($"line {number}: {reason}"));
+        notes.WriteLine(TerminalText.Escape(number > 0 ? $"line {number}: {reason}" : reason));
     }
 }

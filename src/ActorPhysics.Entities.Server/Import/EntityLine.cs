@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Types;
@@ -23,62 +24,33 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     /// <summary>Stands for the <see cref="OwnMembersMark"/>, which is white space that tools for JSON drop.</summary>
     private const string LastOwnMember = "lastOwnMember";
 
-    private const string LacksWorkMember = "lacksAwaited";
+    public const string StatesOnly = "jq -c 'select(.state) | del(.work, .asOf, .collections, .timers)'";
 
     private static readonly string[] Members =
-    [
-        "type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", "clock", "cluster", LacksWorkMember,
-        .. EntityContents.Members,
-    ];
+        ["type", "id", "version", "state", "form", LastOwnMember, "afterErasure", "asOf", .. EntityContents.Members];
 
     private static readonly string[] MembersOfDeleted =
-        ["type", "id", "deleted", "asOf", "cluster", LacksWorkMember, EntityContents.Awaited, EntityContents.Sent];
+        ["type", "id", "deleted", "afterErasure", "asOf", EntityContents.WorkMember];
 
-    /// <summary>Null if the line has only a state.</summary>
-    public PutBack? Contents { get; init; }
+    /// <summary>Null if the line has only a state, and so is an edit and no put-back.</summary>
+    public EntityContents? Contents { get; init; }
 
-    /// <summary>The time of the backup in Unix milliseconds; 0 if the line has none.</summary>
+    /// <summary>The time of the backup in Unix milliseconds; 0 for an edit.</summary>
     public ulong AsOf { get; init; }
 
-    /// <summary>The shard's clock at the last message that the state has had; 0 if the line has none.</summary>
-    public ulong Clock { get; init; }
-
-    /// <summary>See <see cref="ClusterMarks"/>. 0 if the line has none.</summary>
-    public ulong Cluster { get; init; }
-
-    /// <summary>Whether the entity had been deleted by the time of the backup, so that the line has only its work under way.</summary>
-    public bool OnlyResends { get; init; }
-
-    /// <summary>If the entity had begun again after an erasure: the clock of that.</summary>
+    /// <summary>If the entity had been erased before: the clock of that.</summary>
     public ulong AfterErasure { get; init; }
 
-    /// <inheritdoc cref="BackupEntity.AwaitsAnswer"/>
-    public bool LacksAwaited { get; init; }
+    /// <summary>Whether it is in no file, and stands for an entity that the backup lacks.</summary>
+    public bool IsOfNewerEntity { get; init; }
 
-    /// <summary>Whether even an entity that equals the line is put back, so that what follows from its answers waits for the import.</summary>
-    public bool MustBePutBack { get; init; }
+    public int Bytes => State.Length + (int)(Contents?.Bytes ?? 0);
 
-    /// <summary>Whether a shard refuses the line once the import's pause has ended.</summary>
-    public bool NeedsHold { get; init; }
-
-    /// <summary>Whether a process gets the state of one that has never started, whatever its version.</summary>
-    public bool UndoesStart { get; init; }
-
-    public int Bytes => State.Length + (Contents?.CalculateSize() ?? 0);
-
-    public static string Write(BackupEntity entity, BackupManifest backup)
+    public static string Write(BackupEntity entity, LogTime takenAt)
     {
-        string origin = $",\"asOf\":\"{ArchiveTime.Text(backup.TakenAt)}\"";
-        bool asksOthers = entity.Contents.Awaited.Any(work => work.Send.HasEntity && (work.Send.WantsAnswer || work.Parts.Count > 0));
-        if ((asksOthers || entity.Contents.Sent.Count > 0) && ClusterMarks.Of(backup) is not 0 and var cluster)
-        {
-            origin += $",\"cluster\":\"{cluster:x16}\"";
-        }
-
-        string end = entity.AwaitsAnswer ? $",\"{LacksWorkMember}\":true}}" : "}";
-        return entity.Row.Version == 0
-            ? $"{{{NamesOf(entity.Row.Key)},\"deleted\":true{origin}{EntityContents.WriteWork(entity.Contents)}{end}"
-            : $"{Write(entity.Row)[..^1]}{origin},\"clock\":\"{entity.Clock:x16}\"{EntityContents.Write(entity.Contents)}{end}";
+        EntityRow row = entity.Row;
+        string head = row.Version != 0 ? Write(row)[..^1] : $"{{{NamesOf(row.Key)},\"deleted\":true{MarkOfErasure(row)}";
+        return $"{head},\"asOf\":\"{ArchiveTime.Text(takenAt)}\"{entity.Contents.Write(row, takenAt.UnixMilliseconds)}}}";
     }
 
     /// <param name="row">With its key.</param>
@@ -86,7 +58,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     {
         int form = JsonTrailer.Of(StateStamp.Remove(row.State.Span)).Number;
         string mark = OwnMembersMark.FindMember(row.State.Span) is { } last ? $",\"{LastOwnMember}\":\"{JsonEncodedText.Encode(last)}\"" : "";
-        mark += row.LastErasure == 0 ? "" : $",\"afterErasure\":\"{row.LastErasure:x16}\"";
+        mark += MarkOfErasure(row);
         return $"{{{NamesOf(row.Key)},\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)},\"form\":{form}{mark}}}";
     }
 
@@ -104,10 +76,20 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             throw new FormatException("It is no JSON object.");
         }
 
-        bool isDeleted = json.TryGetProperty("deleted", out JsonElement deleted);
-        if (isDeleted && !(deleted.ValueKind == JsonValueKind.True && json.TryGetProperty("asOf", out _)))
+        bool isPutBack = json.TryGetProperty(EntityContents.WorkMember, out _);
+        if (!isPutBack && EntityContents.Members.Append("asOf").Any(member => json.TryGetProperty(member, out _)))
         {
-            throw new FormatException("'deleted' must be true and have 'asOf' beside it, as an export writes them. An import deletes no entity.");
+            throw new FormatException(
+                "It is from a backup and lacks 'work', as the lines of releases up to 0.6.0 do. Export it again with this "
+                + "release: actorphysics entities export TYPE --backup FILE. To set only the states, filter the file with "
+                + "jq -c 'select(.state) | {type, id, version, state, form}'");
+        }
+
+        bool isDeleted = json.TryGetProperty("deleted", out JsonElement deleted);
+        if (isDeleted && !(deleted.ValueKind == JsonValueKind.True && isPutBack))
+        {
+            throw new FormatException(
+                "'deleted' must be true and have 'work' beside it, as an export writes them. An edit deletes no entity.");
         }
 
         string? stray = json.EnumerateObject().Select(member => member.Name).Except(isDeleted ? MembersOfDeleted : Members).FirstOrDefault();
@@ -117,20 +99,18 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
                 isDeleted ? $"It has only the work of a deleted entity, and takes no '{stray}'." : $"It has the unknown member '{stray}'.");
         }
 
+        ByteString key = KeyOf(StringOf(json, "type"), StringOf(json, "id"));
+        ulong asOf = json.TryGetProperty("asOf", out JsonElement time) ? TimeOf(time) : 0;
         return new EntityLine(
-            KeyOf(StringOf(json, "type"), StringOf(json, "id")),
+            key,
             json.TryGetProperty("version", out _) ? ParseVersion(StringOf(json, "version")) : 0,
             json.TryGetProperty("state", out JsonElement state) ? WithMark(StateOf(state), json)
                 : isDeleted ? ByteString.Empty
                 : throw new FormatException("It has no 'state'."),
             json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null)
         {
-            Contents = EntityContents.Read(json) ?? (isDeleted ? new PutBack() : null),
-            OnlyResends = isDeleted,
-            Cluster = json.TryGetProperty("cluster", out _) ? ParseVersion(StringOf(json, "cluster")) : 0,
-            LacksAwaited = json.TryGetProperty(LacksWorkMember, out _),
-            AsOf = json.TryGetProperty("asOf", out JsonElement asOf) ? TimeOf(asOf) : 0,
-            Clock = json.TryGetProperty("clock", out _) ? ParseVersion(StringOf(json, "clock")) : 0,
+            Contents = isPutBack ? EntityContents.Read(json, key, asOf, isDeleted) : null,
+            AsOf = asOf,
             AfterErasure = json.TryGetProperty("afterErasure", out _) ? ParseVersion(StringOf(json, "afterErasure")) : 0,
         };
     }
@@ -155,6 +135,9 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         text.Length == 16 && ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong version)
             ? version
             : throw new FormatException($"A version has 16 hexadecimal digits, unlike '{text}'.");
+
+    private static string MarkOfErasure(EntityRow row) =>
+        row.LastErasure == 0 ? "" : $",\"afterErasure\":\"{row.LastErasure:x16}\"";
 
     private static string NamesOf(ByteString key)
     {

@@ -14,9 +14,18 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
 {
     public EntityCaller Caller { get; } = new(client);
 
-    public ImportPace Pace { get; } = new(TimeProvider.System);
+    public ImportPace Pace { get; } = new(client.Options.Clock);
 
     public bool IsDryRun => options.IsDryRun;
+
+    /// <summary>Null unless its lines are from a backup.</summary>
+    private FrozenEntities? Frozen { get; init; }
+
+    /// <summary>Returns one that only tries its lines.</summary>
+    public EntityRepairer AsDryRun() => new(client, new Repair(options) { IsDryRun = true }, ignoresVersions);
+
+    /// <summary>Returns one that replaces these entities. </summary>
+    public EntityRepairer Replacing(FrozenEntities frozen) => new(client, options, ignoresVersions) { Frozen = frozen };
 
     /// <summary>Returns false if the entity was as wanted already.</summary>
     /// <param name="line">With an empty state, it deletes the entity.</param>
@@ -28,51 +37,18 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             return RequireFreeValues(await PlanAsync(line, cancellation).ConfigureAwait(false));
         }
 
-        Repair repair = await CompareAsync(line, cancellation).ConfigureAwait(false);
-        if (line.Contents is null)
-        {
-            return await SendAsync(line, repair, cancellation).ConfigureAwait(false) == Names.RepairChanged;
-        }
-
-        var pages = new PagedPutBack(Caller, line.Key, line.Contents);
-        if (!pages.TryFillHead())
-        {
-            if (!RequireFreeValues(await PlanAsync(line, new Repair(repair) { IsDryRun = true }, cancellation)
-                .ConfigureAwait(false))
-                && await TryLeaveAloneAsync(line, repair, cancellation).ConfigureAwait(false))
-            {
-                return false;
-            }
-
-            await pages.StageAsync(cancellation).ConfigureAwait(false);
-        }
-
-        try
-        {
-            bool isChanged = await SendAsync(line, new Repair(repair) { PutBack = pages.Head }, cancellation)
-                .ConfigureAwait(false) == Names.RepairChanged;
-            await (isChanged ? pages.FinishAsync(cancellation) : pages.AbandonAsync(cancellation))
-                .ConfigureAwait(false);
-            return isChanged;
-        }
-        catch (RefusedException refusal) when (refusal.Kind != RefusalKind.PutBackOvertaken)
-        {
-            await pages.AbandonAsync(cancellation).ConfigureAwait(false);
-            throw;
-        }
+        await (Frozen?.StageAsync(line, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        return await SendAsync(line, RepairOf(line), cancellation).ConfigureAwait(false) == Names.RepairChanged;
     }
 
     /// <summary>Changes nothing. Returns null if the entity is as wanted already.</summary>
     /// <inheritdoc cref="RepairAsync" path="/exception"/>
-    public async Task<RepairPlan?> PlanAsync(EntityLine line, CancellationToken cancellation) =>
-        await PlanAsync(line, new Repair(await CompareAsync(line, cancellation)
-            .ConfigureAwait(false))
-        { IsDryRun = true }, cancellation)
-            .ConfigureAwait(false);
+    public Task<RepairPlan?> PlanAsync(EntityLine line, CancellationToken cancellation) =>
+        PlanAsync(line, new Repair(RepairOf(line)) { IsDryRun = true }, cancellation);
 
-    /// <summary>As the plan of a dry run, with the commit.</summary>
-    public Task<RepairPlan?> PrepareAsync(EntityLine line, PutBack? head, CancellationToken cancellation) =>
-        PlanAsync(line, new Repair(RepairOf(line)) { PutBack = head }, cancellation);
+    /// <summary>As the plan of a dry run, with the commit. Its first attempt has staged the line.</summary>
+    public Task<RepairPlan?> PrepareAsync(EntityLine line, CancellationToken cancellation) =>
+        PlanAsync(line, RepairOf(line), cancellation);
 
     /// <summary>Returns whether anything would change.</summary>
     private static bool RequireFreeValues(RepairPlan? plan) =>
@@ -90,46 +66,23 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         return reply == Names.RepairChanged ? new RepairPlan() : RepairPlan.Parser.ParseFrom(reply);
     }
 
-    /// <summary>Has an import's hold cover an entity that equals its large line. Returns false if the entity has changed meanwhile.</summary>
-    private async Task<bool> TryLeaveAloneAsync(EntityLine line, Repair repair, CancellationToken cancellation)
-    {
-        // No page has this token, so the node refuses to put anything back.
-        var unstaged = new PutBack(repair.PutBack) { IsStaged = true, Token = Caller.Runtime.NextId() | 1 };
-        try
-        {
-            await SendAsync(line, new Repair(repair) { PutBack = unstaged }, cancellation).ConfigureAwait(false);
-            return true;
-        }
-        catch (RefusedException refusal) when (refusal.Kind == RefusalKind.PutBackOvertaken)
-        {
-            return false;
-        }
-    }
-
-    private async ValueTask<Repair> CompareAsync(EntityLine line, CancellationToken cancellation)
-    {
-        Repair repair = RepairOf(line);
-        if (line.Contents is not null)
-        {
-            // The node checks the kinds before any page of items is sent.
-            repair.PutBack = PagedPutBack.HeadOf(line.Contents);
-            repair.PutBack.Collections.Add(line.Contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
-            var comparison = new ContentsComparison(Caller, line.Key, cancellation);
-            repair.SameAtVersion = line.MustBePutBack ? 0 : await comparison.FindSameVersionAsync(line.Contents)
-                .ConfigureAwait(false);
-        }
-
-        return repair;
-    }
-
     private Repair RepairOf(EntityLine line)
     {
-        var repair = new Repair(options) { AsOf = line.Contents is null ? 0 : line.AsOf, AfterErasure = line.AfterErasure };
-        repair.StateClock = line.Contents is null ? 0 : line.Clock;
-        repair.NeedsHold = line.NeedsHold;
-        repair.UndoesStart = line.UndoesStart;
-        repair.OnlyResends = line.OnlyResends;
-        if (!ignoresVersions && !line.UndoesStart)
+        var repair = new Repair(options) { AfterErasure = line.AfterErasure };
+        repair.RestoresErased |= line.IsOfNewerEntity;
+        if (line.Contents is { } contents)
+        {
+            repair.Replaces = new Replacement
+            {
+                Id = Frozen?.Id ?? 0,
+                UndoneBefore = Frozen?.UndoneBefore ?? 0,
+                AsOf = line.AsOf,
+                KeepsTimers = contents.Timers is null,
+                Collections = { contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }) },
+            };
+        }
+
+        if (!ignoresVersions && !line.IsOfNewerEntity)
         {
             repair.Version = line.Version;
         }
@@ -148,7 +101,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
         var call = new EntityCall { Key = line.Key, Origin = new Origin(), Message = message, Repair = repair };
         CallReply reply = await Caller.CallAsync(call, client.Options.RequestTimeout, cancellation)
             .ConfigureAwait(false);
-        Pace.OnReply(reply.RestFactor);
+        Pace.OnReply(line.Contents is null ? reply.RestFactor : 0);
         reply.Unwrap(codec: null);
         return reply.Json;
     }

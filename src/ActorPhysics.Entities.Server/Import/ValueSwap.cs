@@ -14,47 +14,26 @@ internal sealed class ValueSwap(EntityRepairer repairer, EntityLine[] lines, Can
 {
     private const int MaxAttempts = 8;
 
-    private readonly PagedPutBack?[] _pages =
-        Array.ConvertAll(lines, line => line.Contents is null ? null : new PagedPutBack(repairer.Caller, line.Key, line.Contents));
-
     /// <exception cref="RefusedException">None of the lines was applied.</exception>
     public async Task RunAsync()
     {
-        try
+        for (int attempt = 1; !await TryCommitAsync().ConfigureAwait(false); attempt++)
         {
-            await ForEachAsync(place => _pages[place]?.StageAsync(cancellation)).ConfigureAwait(false);
-            for (int attempt = 1; !await TryCommitAsync().ConfigureAwait(false); attempt++)
+            if (attempt == MaxAttempts)
             {
-                if (attempt == MaxAttempts)
-                {
-                    throw new RefusedException("The entities that swap unique values keep changing. Run the import again.");
-                }
+                throw new RefusedException("The entities that swap unique values keep changing. Run the import again.");
             }
         }
-        catch (RefusedException)
-        {
-            await ForEachAsync(place => _pages[place]?.AbandonAsync(cancellation)).ConfigureAwait(false);
-            throw;
-        }
-
-        await ForEachAsync(place => _pages[place]?.FinishAsync(cancellation)).ConfigureAwait(false);
     }
-
-    private Task ForEachAsync(Func<int, Task?> work) => Parallel.ForAsync(
-        0,
-        lines.Length,
-        new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = cancellation },
-        (place, _) => new ValueTask(work(place) ?? Task.CompletedTask));
 
     private async Task<bool> TryCommitAsync()
     {
         ConcurrentDictionary<ByteString, RepairPlan> plans = [];
-        await ForEachAsync(async place =>
+        await Concurrently.ForEachAsync(lines, atOnce: 32, async line =>
         {
-            if (await repairer.PrepareAsync(lines[place], _pages[place]?.Head, cancellation)
-                .ConfigureAwait(false) is { } plan)
+            if (await repairer.PrepareAsync(line, cancellation).ConfigureAwait(false) is { } plan)
             {
-                plans[lines[place].Key] = plan;
+                plans[line.Key] = plan;
             }
         }).ConfigureAwait(false);
         UniqueClaim[] claims = [.. plans.Values.SelectMany(plan => plan.Claims)];

@@ -2,14 +2,13 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.Erasures;
 using ActorPhysics.Entities.Server.Machine.Feed;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.States;
-using ActorPhysics.Entities.Server.Machine.StepRequests;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -19,8 +18,14 @@ namespace ActorPhysics.Entities.Server.Machine;
 internal static class EntityCommands
 {
     /// <summary>Safety rests on this check alone, however many activations an entity has.</summary>
-    public static Verdict Check(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Commit commit)
+    /// <param name="passesFreeze">Whether it is an erasure that a restore repeats.</param>
+    public static Verdict Check(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Commit commit, bool passesFreeze = false)
     {
+        if (!passesFreeze && !Members.Admits(tables, entity, commit))
+        {
+            return Verdict.Conflict;
+        }
+
         for (int i = 0; i < commit.Outcomes.Count; i++)
         {
             Origin? origin = commit.Outcomes[i].Origin;
@@ -65,7 +70,7 @@ internal static class EntityCommands
         // receipts nor the token of a timer.
         Verdict verdict = commit.Outcomes.Count == 0 ? Verdict.Done
             : context.IsDecided ? CheckVersion(row, commit)
-            : Check(tables, entity, row, commit);
+            : Check(tables, entity, row, commit, passesFreeze: context.MachineVersion < EntityVersions.Release07);
         if (verdict != Verdict.Done)
         {
             return verdict;
@@ -116,6 +121,11 @@ internal static class EntityCommands
     /// <param name="reason">For a leader that attempts the message again, because the former one could not store its dead letter.</param>
     public static Verdict Close(EntityTables tables, in ApplyContext context, ByteString key, Origin message, string reason)
     {
+        if (Members.IsFrozen(tables, key.Span))
+        {
+            return Verdict.Frozen;
+        }
+
         EntityRow row = tables.Rows.ReadHead(key.Span);
         if (ReceiptTable.FirstReply(tables, key.Span, row, message, out _) is { } first)
         {
@@ -181,6 +191,7 @@ internal static class EntityCommands
     private static void Apply(in EntityWrite write, int place, ByteString? patch)
     {
         Outcome outcome = write.Commit.Outcomes[place];
+        RepeatedTimers.HoldIfInDoubt(write, outcome);
         bool queuesWork = outcome.Timers.Count + outcome.Sends.Count > 0 || outcome.ReleasesAnswers is not null;
         OutcomeIds? ids = write.Context.MachineVersion >= EntityVersions.Release04 && queuesWork ? IdsOf(write, outcome) : null;
         ChildErasuresFeature.KeepChildren(write, outcome);

@@ -2,7 +2,6 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Server.Machine.Events;
 using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Timers;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -21,7 +20,7 @@ internal static class EntityInspection
     {
         List<TimerRow> timers = TimerRows.ReadAll(tables, entity.Span, MaxTimers + 1);
         IEnumerable<OwedItem> owed = OwedListing.ReadPendingOf(tables, entity).Take(MaxPending + 1);
-        PendingWork[] pending = [.. owed.Select(item => DescribePending(tables, entity, item))];
+        PendingWork[] pending = [.. owed.Select(item => DescribePending(tables, item))];
         HistoryPage events = EventRows.ReadBackwards(tables, entity.Span, eventsBefore, MaxEvents);
         return new EntityDetails
         {
@@ -46,10 +45,9 @@ internal static class EntityInspection
         LastFailure = item.LastFailure,
     };
 
-    private static PendingWork DescribePending(EntityTables tables, ByteString entity, OwedItem item)
+    private static PendingWork DescribePending(EntityTables tables, OwedItem item)
     {
         PendingWork work = Describe(item);
-        work.ComingAnswer = ExportedRequests.ComingAnswerOf(tables, entity, item);
         work.WaitsForLimit = tables.Queues.Find(item.Queue)?.Parked > 0
             && tables.Lanes.Find(OwedKeys.Lane(item.Call.Key.Span, item))?.State == LaneState.Parked;
         return work;

@@ -51,6 +51,8 @@ internal enum EntityTable : byte
     RepeatExpiries = 0x94,
     LetterOrder = 0xA0,
     FormerChildren = 0xA1,
+    Members = 0xA2,
+    Replacements = 0xA3,
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>

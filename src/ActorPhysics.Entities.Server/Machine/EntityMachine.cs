@@ -10,15 +10,16 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Machine.Feed;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.Limits;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.Transit;
 using ActorPhysics.Entities.Server.Upgrade;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Machines;
 using ActorPhysics.Machines.Stores;
+using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Nodes.Replicas.Prefetching;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Nodes.Replicas.StateMachines.Copying;
@@ -95,6 +96,17 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
             return Refused(result);
         }
 
+        if (request.PutBackStep is { } step)
+        {
+            if (!PutBackSteps.IsValid(step))
+            {
+                return Refused(result);
+            }
+
+            PutBackSteps.Apply(Tables, context, request.Key, step).WriteTo(result);
+            return MachineOutcome.Done;
+        }
+
         Verdict verdict = request switch
         {
             { Commit: { } commit } when context.IsDecided && LaterErasures.TryCommitOvertaken(Tables, context, request.Key, commit) => Verdict.Done,
@@ -167,7 +179,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     {
         if (machineVersion >= EntityVersions.Release04)
         {
-            ShardHeadStarts.NoteRestore(Tables);
+            RewindsFeature.NoteRestore(Tables);
             Tables.Save();
         }
     }
@@ -177,6 +189,12 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         if (former is >= EntityVersions.Release04 and < EntityVersions.Release06 && current >= EntityVersions.Release06)
         {
             ShardHeadStarts.NoteUpgrade(Tables, now);
+            Tables.Save();
+        }
+
+        if (former == EntityVersions.Release06 && current > former)
+        {
+            StepRequestsFeature.BeginRemoval(Tables);
             Tables.Save();
         }
     }
@@ -205,6 +223,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     public IEnumerable<DeadEffect> ReadDead() => OwedListing.ReadDead(Tables);
 
+    public WaitingPage ReadWaiting(HoldRules rules, ByteString? from) => RewindListing.ReadWaiting(Tables, rules, from);
+
     public DeadLetterChange ChangeDead(
         DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now, int machineVersion)
     {
@@ -223,7 +243,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     /// <summary>Under a quota, entities can still shrink, expire and be deleted, and a backlog is worked off.</summary>
     public bool MayGrow(ReadOnlySpan<byte> command) =>
         EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request)
-        && (request.PutBackPage is { Items: not null } or { StagedTimers.Count: > 0 }
+        && (request.PutBackStep?.Page is not null || request.PutBackPage is { Items: not null } or { StagedTimers.Count: > 0 }
             || request.Commit?.Outcomes.Any(outcome => Backpressure.MayGrow(outcome, Tables.RowOf(request.Key.Span).State.Length)) == true);
 
     public IReplicatedStateMachine Fork() => Fork(out _);

@@ -7,11 +7,9 @@ using ActorPhysics.Entities.Server.Machine.Events;
 using ActorPhysics.Entities.Server.Machine.Feed;
 using ActorPhysics.Entities.Server.Machine.Indexes;
 using ActorPhysics.Entities.Server.Machine.Limits;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Receipts;
 using ActorPhysics.Entities.Server.Machine.Reports;
-using ActorPhysics.Entities.Server.Machine.StepRequests;
-using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
@@ -31,15 +29,14 @@ internal static class EntityQueries
     public static IMessage Answer(EntityTables tables, EntityRequest request) => request.OperationCase switch
     {
         Operation.Load => WithoutCallers(tables.RowOf(request.Key.Span), key: []),
-        Operation.TimersFrom => ExportedTimers.ReadPage(tables, request.Key, request.TimersFrom),
+        Operation.PendingFrom => RewindListing.ReadPending(tables, request.Key, request.PendingFrom),
         Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
         Operation.Receipt => ReceiptTable.Find(tables, request.Key.Span, request.Receipt.Span) ?? new Receipt(),
         Operation.TicketStatus => GateMessages.StatusOf(tables, request.Key, request.TicketStatus),
+        Operation.Scan when request.Scan.ListsOwners => RewindListing.ReadOwners(tables, request.Scan),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.Report => TypeReports.Read(tables, request.Report),
         Operation.Unsettled => UnfinishedErasures.ReadPage(tables, request.Unsettled),
-        Operation.RepeatsFrom => KeptRepeatsFeature.ReadPairs(tables, request.RepeatsFrom),
-        Operation.TargetsFrom => StepTargets.ReadPage(tables, request.Key.Span, request.TargetsFrom.Span),
         Operation.CountAt => Count(tables, request.CountAt),
         Operation.History => EventRows.ReadHistory(tables, request.Key.Span, request.History),
         Operation.DetailsBefore => EntityInspection.Read(tables, request.Key, request.DetailsBefore),

@@ -44,6 +44,7 @@ internal sealed class EntityTables
         TimerCancellations = new TimedTable(store, EntityTable.TimerCancellations, origin?.TimerCancellations);
         ArrivingTimers = new TimedTable(store, EntityTable.ArrivingTimers, origin?.ArrivingTimers);
         RepeatExpiries = new TimedTable(store, EntityTable.RepeatExpiries, origin?.RepeatExpiries);
+        Replacements = new TimedTable(store, EntityTable.Replacements, origin?.Replacements);
         Lanes = new Lanes(this);
         Rows = new EntityRows(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
@@ -72,6 +73,9 @@ internal sealed class EntityTables
     public TimedTable ArrivingTimers { get; }
 
     public TimedTable RepeatExpiries { get; }
+
+    /// <summary>Those of put-backs that are not finished.</summary>
+    public TimedTable Replacements { get; }
 
     public Lanes Lanes { get; }
 

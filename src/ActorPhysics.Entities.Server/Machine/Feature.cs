@@ -8,14 +8,14 @@ using ActorPhysics.Entities.Server.Machine.Indexes;
 using ActorPhysics.Entities.Server.Machine.Limits;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Progress;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.States;
-using ActorPhysics.Entities.Server.Machine.StepRequests;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Machine.Timers;
 using ActorPhysics.Entities.Server.Machine.Transit;
 using ActorPhysics.Entities.Server.Upgrade;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -73,6 +73,7 @@ internal abstract class Feature
         new StepRequestsFeature(),
         new KeptRepeatsFeature(),
         new ChildErasuresFeature(),
+        new RewindsFeature(),
     ];
 
     public abstract Table[] Tables { get; }
@@ -97,7 +98,7 @@ internal abstract class Feature
     /// <summary>Whether a job of the feature may still have data to remove for an erasure up to this clock.</summary>
     public virtual bool IsRemoving(EntityTables tables, ulong clock) => false;
 
-    /// <summary>An outcome puts the entity back. The row has its state by now, and <see cref="OnOutcome"/> follows.</summary>
+    /// <summary>An outcome of release 0.5.0 or 0.6.0 puts the entity back. The row has its state by now, and <see cref="OnOutcome"/> follows.</summary>
     public virtual void OnPutBack(in EntityWrite write, PutBack back)
     {
     }

@@ -1,4 +1,3 @@
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 
 namespace ActorPhysics.Entities.Server.Machine;
 
@@ -35,7 +34,7 @@ internal sealed record Table(EntityTable Id)
 
     public required Remains AfterErasure { get; init; }
 
-    /// <summary>Whether an export from a backup has the rows' data. <see cref="ExportedRequests"/> adds a part of the owed work.</summary>
+    /// <summary>Whether an export from a backup has the rows' data.</summary>
     public required bool IsExported { get; init; }
 
     /// <summary>Whether putting an entity back replaces the rows' data. Otherwise it stays as it is.</summary>
@@ -70,6 +69,9 @@ internal sealed record Table(EntityTable Id)
     /// <summary>A table that comes and goes with its entity's state.</summary>
     public static Table WithState(EntityTable id) =>
         BesideState(id, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing) with { IsExported = true, IsPutBack = true };
+
+    /// <summary>The same table, if an export has its rows, and a put-back replaces them.</summary>
+    public Table Rewound() => this with { IsExported = true, IsPutBack = true };
 
     /// <summary>The same table, with keys from <see cref="EntityKeys.Timed"/>.</summary>
     public Table ByTime() => this with { EntityAt = static _ => EntityKeys.TimedBytes };

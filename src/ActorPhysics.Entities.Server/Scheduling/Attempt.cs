@@ -3,16 +3,16 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Attempts;
-using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Machine;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Scheduling.Limits;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Upgrade;
 using ActorPhysics.Machines.Effects;
 using ActorPhysics.Nodes.Capacity;
+using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -20,6 +20,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Scheduling;
 
 /// <summary>What the scheduler sees of its shard at one moment.</summary>
+/// <param name="Paused">The queues that stand still. From version 25 on, a rewind holds single lanes instead.</param>
 /// <param name="Time">The time of day.</param>
 /// <param name="IsOwn">Whether no other leader, and no other scheduler, can have attempted the head of a lane.</param>
 internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, MonotonicTime Now, LogTime Time, Func<LaneRow, bool> IsOwn)
@@ -30,8 +31,7 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 
     public TenantRule Tenants { get; init; } = TenantRule.ByConvention;
 
-    /// <summary>When the scheduler began, or the paused queues last changed.</summary>
-    public LogTime ServingSince { get; set; }
+    public HoldRules Holds { get; init; } = HoldRules.None;
 
     /// <summary>How many deliveries of a queue may run without a slot.</summary>
     public int MaxSlow { get; init; } = 1024;
@@ -67,6 +67,9 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 {
     private readonly bool _isOwnLane = view.IsOwn(row) || row.Head is { IsAlwaysLogged: true, Starts: 0 };
 
+    // A shard of version 24 passes it on to the work that follows.
+    private readonly ulong _headStartMs = ShardHeadStarts.Of(view.Tables, row.Head, view.Time);
+
     public ByteString Lane => lane;
 
     public LaneRow Row => row;
@@ -82,21 +85,22 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     public LogTime BeganAt { get; } = view.Time;
 
-    /// <inheritdoc cref="HeadStart"/>
-    public ulong HeadStartMs { get; } = ShardHeadStarts.Of(view.Tables, row.Head, view.Time);
+    /// <inheritdoc cref="RewindsFeature.MayRepeat"/>
+    public bool MayRepeat { get; } =
+        RewindsFeature.MayRepeat(view.Tables, row.Head, view.Time) || view.Holds.Paused.AwaitsRelease(row.Head.Queue);
 
-    /// <inheritdoc cref="LostReceipts.FirstTimeOf"/>
-    public ulong FirstSentAt { get; } = LostReceipts.FirstTimeOf(view.Tables, EntityKeys.EntityOf(lane.Span), row.Head, view.Time);
+    /// <summary>The last put-back of the entity that owes the item; null if it has had none.</summary>
+    public Replacement? PutBack { get; } = Members.Find(view.Tables, EntityKeys.EntityOf(lane.Span))?.Replacement;
 
-    /// <summary>Whether it began during an <see cref="ImportHold"/>.</summary>
-    public bool IsFromHold => ImportMarks.HoldMessages(view.Paused);
+    /// <inheritdoc cref="WaitingWork.StaysInside"/>
+    public bool StaysInside { get; } = WaitingWork.StaysInside(view.Tables, EntityKeys.EntityOf(lane.Span), row.Head);
 
     /// <summary>Returns another system's answer in a form that all replicas of the shard know.</summary>
     public ServiceAnswer Fit(ServiceAnswer answer) =>
         view.MachineVersion < EntityVersions.Release07 ? PackedAnswers.Pack(answer) : answer;
 
-    /// <summary>Whether no other leader, and no cluster before a restore, can have attempted the item.</summary>
-    public bool IsOwn => _isOwnLane && !Item.IsInherited && HeadStartMs == 0 && Item.FirstRun is null;
+    /// <summary>Whether no other leader, and no lost history, can have attempted the item.</summary>
+    public bool IsOwn => _isOwnLane && !Item.IsInherited && !MayRepeat;
 
     /// <summary>Whether it is certain that no earlier attempt has taken effect.</summary>
     public bool IsFirst => IsOwn && Item.Attempts == 0;
@@ -108,7 +112,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     public FailedAttempts? Failures => view.FailuresOf(Item);
 
     /// <summary>Whether a failure gives the item up.</summary>
-    public bool IsLast => Item.IsAtMostOnce || (Item.Attempts + 1 >= policy.MostAttempts && !StepItems.IsReturnedStart(Item.Call.Message));
+    public bool IsLast => Item.IsAtMostOnce || Item.Attempts + 1 >= policy.MostAttempts;
 
     /// <summary>Whether this is a call that gets one attempt at most, and may have had it.</summary>
     public bool WouldBeSecond => Item.IsAtMostOnce
@@ -140,7 +144,7 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     /// <summary>What the receiver of a message learns of it.</summary>
     public Origin ToOrigin() =>
-        new() { Receipt = EffectIds.ReceiptOf(Item), SentAt = Item.SentAt, HeadStartMs = HeadStartMs, FirstRun = Item.FirstRun };
+        new() { Receipt = EffectIds.ReceiptOf(Item), SentAt = Item.SentAt, HeadStartMs = _headStartMs, FirstRun = Item.FirstRun };
 
     /// <summary>The command that rules out every copy of a message. Another receiver gets no reason, which the sender's erasure would miss.</summary>
     public EntityRequest ToClose(string reason) => new()
@@ -224,6 +228,11 @@ internal sealed record AttemptResult(Settlement Settlement, DeliveryOutcome Outc
             : Failed(DeadLetters.Describe(attempt.Item, reason));
         return result with { LostBecause = reason };
     }
+
+    /// <summary>The lane waits for the release of a rewind.</summary>
+    /// <param name="leaves">See <see cref="LaneRow.Leaves"/>.</param>
+    public static AttemptResult Held(ulong leaves = 0) =>
+        Postponed() with { Settlement = new Settlement { Kind = SettlementKind.Retry, Holds = true, Leaves = leaves } };
 
     public static AttemptResult Postponed(SettlementKind kind = SettlementKind.Retry) =>
         new(new Settlement { Kind = kind }, DeliveryOutcome.Refused) { IsPostponed = true };

@@ -109,13 +109,19 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 return GiveUp(DescribeRefusal(item, reply.Reason), KeptLetters.IsRefusalOfErased(reply));
             case ReplyKind.Unsent:
                 return new AttemptResult(new Settlement { IsUnsent = true, Reason = Unsent }, DeliveryOutcome.Delivered);
+            case ReplyKind.Outside:
+                return AttemptResult.Held(leaves: attempt.PutBack!.Id);
+            case ReplyKind.Fenced:
+                // The next attempt follows this settlement, which only a message that still exists gets.
+                var fenced = new Settlement { Kind = SettlementKind.Retry, Fence = reply.Fence };
+                return AttemptResult.Postponed() with { Settlement = fenced, GoesOnAtOnce = true };
             case ReplyKind.NoRoom:
                 return SentAt(AttemptResult.Postponed(), Math.Min(reply.Time, attempt.BeganAt.UnixMilliseconds));
             case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
                 return AttemptResult.Postponed(SettlementKind.Early);
             case ReplyKind.TooEarly:
                 return AttemptResult.Postponed() with { RetryAfter = TimeSpan.FromMilliseconds(item.Call.NotBefore - reply.Time) };
-            case ReplyKind.TooOld when attempt.IsFirst || StepItems.IsReturnedStart(item.Call.Message):
+            case ReplyKind.TooOld when attempt.IsFirst:
                 return SentAt(AttemptResult.Postponed(), reply.Time);
             case ReplyKind.TooOld:
                 return GiveUpInDoubt(item, reply.Reason.Length > 0 ? reply.Reason : InDoubt);
@@ -139,6 +145,7 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
         // The next attempt fetches the reply.
         Verdict.Conflict when Questions.IsQuestion(attempt.Item) => AttemptResult.Postponed(),
         Verdict.Conflict => AttemptResult.Done(),
+        Verdict.Frozen => AttemptResult.Postponed(),
         _ => ResultOf(attempt, new CallReply { Kind = ReplyKind.TooOld }),
     };
 
@@ -203,26 +210,32 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
             Message = item.Call.Message,
             AnswerToken = item.Call.AnswerToken,
             Origin = attempt.ToOrigin(),
-            Queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
-                ? new Queued
-                {
-                    Number = item.Number,
-                    AfterErasure = item.AfterErasure,
-                    OutlastsErasure = item.OutlastsErasure,
-                    FirstSentAt = attempt.FirstSentAt,
-                }
-                : new Queued
-                {
-                    Since = IsChosenByJob(attempt) ? LateMessages.SinceOfJob : item.Since,
-                    UnsentSince = item.UnsentSince,
-                    IsFromHold = attempt.IsFromHold,
-                    FirstSentAt = attempt.FirstSentAt,
-                },
+            Queued = QueuedOf(attempt),
         };
-        call.Queued?.NeedsEntity = DeletedEntities.IsNeededBy(attempt.Owner, item);
         call.Settles = attempt.IsLocal ? new LaneItem { Lane = attempt.Lane, Number = item.Number } : null;
         return call;
     }
+
+    private Queued QueuedOf(Attempt attempt)
+    {
+        OwedItem item = attempt.Item;
+        Queued queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
+            ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure, OutlastsErasure = item.OutlastsErasure }
+            : new Queued { Since = SinceOf(attempt), UnsentSince = item.UnsentSince };
+        queued.NeedsEntity = DeletedEntities.IsNeededBy(attempt.Owner, item);
+        queued.PutBack = attempt.PutBack?.Id ?? 0;
+        queued.StaysInside = attempt.StaysInside;
+        queued.Fence = attempt.Row.Fence;
+        return queued;
+    }
+
+    /// <summary>What a put-back repeats may first have been sent before its receiver's erasure.</summary>
+    private ulong SinceOf(Attempt attempt) => attempt switch
+    {
+        _ when IsChosenByJob(attempt) => LateMessages.SinceOfJob,
+        { Item: { MayRepeat: true, ClosedReceipts: 0 }, PutBack: { } back } => Math.Min(attempt.Item.Since, back.AsOf),
+        _ => attempt.Item.Since,
+    };
 
     /// <summary>If the shard turns the timer away, the client follows the entity or waits for room.</summary>
     private async Task<CallReply> FireAsync(EntityShard home, EntityCall timer, TimeSpan timeout)
@@ -250,10 +263,10 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
 
     /// <summary>
     /// A leader of release 0.6.0 refuses a job's message that must not create its receiver. Without that mark it could
-    /// bring a deleted entity back, so it waits for an upgraded leader.
+    /// bring a deleted entity back, so it waits for an upgraded leader. So does that of an entity that was put back.
     /// </summary>
     private static bool AwaitsUpgrade(EntityCall call, RequestRefusedException refusal) =>
-        refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is { NeedsEntity: true };
+        refusal.Outcome == ResponseOutcome.BadRequest && call.Queued is { NeedsEntity: true } or { PutBack: not 0 };
 
     private async ValueTask<CallReply> SendAsync(EntityCall call, TimeSpan timeout) => CallReply.Parser.ParseFrom(
         (await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false)).Result.Span);

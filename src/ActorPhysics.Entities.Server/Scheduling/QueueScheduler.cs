@@ -16,6 +16,7 @@ namespace ActorPhysics.Entities.Server.Scheduling;
 internal sealed class QueueScheduler(string name, DestinationPolicies policies, Action<Attempt, AttemptResult> endAtOnce)
 {
     private const int MaxUnsettled = 256;
+    private const int HeldPerPlan = 1024;
 
     // The time of day may jump.
     private const ulong LongestWaitMs = 1000;
@@ -30,6 +31,9 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     private IndexReader[] _readers = CreateReaders(name);
     private int _unsettled;
     private bool _isRetryNext;
+
+    // What the held lanes were last judged by.
+    private (PausedQueues? Paused, long Releases) _holds;
 
     // Null unless the destination has a limit for each key, and the shard's version can keep it.
     private KeyLimiter? _limiter;
@@ -63,7 +67,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         Slow?.FreeSlots(view);
         bool mayBegin = OwedQueues.IsOfEntities(name) || (WatchLogged(view) && !view.IsDraining);
         MonotonicTime wake = view.Paused.Contains(name) || !mayBegin ? MonotonicTime.Never : Begin(view, begun);
-        wake = MonotonicTime.Min(wake, limiterWake);
+        wake = MonotonicTime.Min(MonotonicTime.Min(wake, limiterWake), WakeReleased(view));
         if (Array.Exists(_readers, static reader => reader.IsPaused))
         {
             wake = MonotonicTime.Min(wake, view.Now + TimeSpan.FromMilliseconds(1));
@@ -174,6 +178,32 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     }
 
     private static IndexReader[] CreateReaders(string queue) => Array.ConvertAll(Enum.GetValues<LaneState>(), state => new IndexReader(queue, state));
+
+    /// <summary>Makes the held lanes due that no longer wait for a release.</summary>
+    private MonotonicTime WakeReleased(ShardView view)
+    {
+        if (_holds != (view.Holds.Paused, view.Tables.Lanes.Releases))
+        {
+            _holds = (view.Holds.Paused, view.Tables.Lanes.Releases);
+            _readers[(int)LaneState.Held] = new IndexReader(name, LaneState.Held);
+        }
+
+        for (int left = HeldPerPlan; left > 0; left--)
+        {
+            if (OpenOrders >= MaxUnsettled || Peek(view, LaneState.Held) is not { } held)
+            {
+                return MonotonicTime.Never;
+            }
+
+            _readers[(int)LaneState.Held].Take();
+            if (!RewindWaits.IsHeld(view, held))
+            {
+                Order(held, AttemptResult.Postponed() with { GoesOnAtOnce = true });
+            }
+        }
+
+        return view.Now + TimeSpan.FromMilliseconds(1);
+    }
 
     private MonotonicTime PlanLimit(ShardView view)
     {

@@ -24,7 +24,7 @@ internal sealed class RunPlanner
 
     public void AddFollowers(ShardView view, Attempt head, int slots)
     {
-        if (head.Row.Run is not { } run || !MayLead(head) || !MayShareRequest(view, head) || IsUrgent(view, head.Item))
+        if (head.Row.Run is not { } run || !MayLead(head) || !MayShareRequest(head) || IsUrgent(view, head.Item))
         {
             return;
         }
@@ -37,7 +37,7 @@ internal sealed class RunPlanner
         List<Attempt> followers = [];
         for (ulong position = head.Item.Position + 1; position < run.End && followers.Count < most; position++)
         {
-            if (FollowerAt(view, head, position) is not { } next || !MayShareRequest(view, next) || (bytes += BytesOf(next)) > view.MaxRunBytes)
+            if (FollowerAt(view, head, position) is not { } next || !MayShareRequest(next) || (bytes += BytesOf(next)) > view.MaxRunBytes)
             {
                 break;
             }
@@ -74,13 +74,13 @@ internal sealed class RunPlanner
     }
 
     /// <summary>A follower's handler may hang in the head's batch, so the head must have enough attempts left to outlast that.</summary>
-    private static bool MayLead(Attempt head) => head is { Row.State: LaneState.Ready, Policy.RatePerSecond: null }
+    private static bool MayLead(Attempt head) => head is { Row.State: LaneState.Ready, Policy.RatePerSecond: null, StaysInside: false, Item.ReleasedAt: 0 }
         && (head.Policy.MostAttempts - 1.0) * head.Policy.Timeout.TotalSeconds >= HandlerRun.Limit.TotalSeconds;
 
     /// <summary>A job's message to itself must keep its turn behind the job's batch.</summary>
-    private static bool MayShareRequest(ShardView view, Attempt message) =>
+    private static bool MayShareRequest(Attempt message) =>
         message.Item is { UnsentSince: 0, Call: { Origin: null } call } && !EntityEnvelope.IsInternal(call.Key.Span)
-        && !JobMessages.IsHold(call.Message) && !JobMessages.IsContinuation(call.Message) && !RestoredWork.MustWait(view, message);
+        && !JobMessages.IsHold(call.Message) && !JobMessages.IsContinuation(call.Message);
 
     /// <summary>Whether a question could miss its deadline, or lose to its step's other waits, if its reply waited for followers.</summary>
     private static bool IsUrgent(ShardView view, OwedItem message)
@@ -99,6 +99,6 @@ internal sealed class RunPlanner
         }
 
         item.SentAt = LaneRuns.SentAtOf(head.Row.Run, item);
-        return new Attempt(head.Lane, new LaneRow { Head = item }, head.Policy, view) { IsLocal = head.IsLocal };
+        return new Attempt(head.Lane, new LaneRow { Head = item, Fence = head.Row.Fence }, head.Policy, view) { IsLocal = head.IsLocal };
     }
 }

@@ -1,5 +1,4 @@
 using ActorPhysics.Core;
-using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Progress;
@@ -30,7 +29,6 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
     private readonly List<(Attempt Attempt, AttemptResult Result)> _handled = [];
     private int _settling;
     private EntityTables? _tables;
-    private (PausedQueues? Paused, LogTime Since) _serving;
 
     /// <summary>The attempts of a queue whose settlements are not applied yet.</summary>
     public IEnumerable<Attempt> ClaimsOf(string queue) => _queues.GetValueOrDefault(queue)?.Claims ?? [];
@@ -47,8 +45,6 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
     /// </summary>
     public MonotonicTime Plan(ShardView view, List<Attempt> begun)
     {
-        _serving = view.Paused == _serving.Paused ? _serving : (view.Paused, view.Time);
-        view.ServingSince = _serving.Since;
         if (view.Tables != _tables)
         {
             // Keys have arrived in bulk.

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Crashes;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Services;
@@ -45,6 +46,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
             Timeout = untilDeadline < timeout ? untilDeadline : timeout,
             HoldsPlace = attempt.Row.Ticket is not null,
+            OwnKey = item.OwnKey.Length == 0 ? null : (item.OwnKey, EffectIds.OfOwnKey(item.Queue, item.OwnKey)),
             Trace = item.Call.Message.Context.ToTrace(),
             Guard = GuardAsync,
             Call = attempt.Call,

@@ -11,6 +11,7 @@ using ActorPhysics.Entities.Server.Scheduling.Limits;
 using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Nodes;
 using ActorPhysics.Nodes.Replicas;
+using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
@@ -43,7 +44,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     // What the last plan saw.
     private (EntityTables? Tables, long Revision, PausedQueues? Paused, KeyOwnership? Keys) _seen;
-    private PausedQueues _paused = PausedQueues.None;
+    private (HoldRules Rules, PausedQueues Pauses, PausedQueues InForce) _holds =
+        (HoldRules.None, PausedQueues.None, PausedQueues.None);
     private TimerHandle _timer;
     private bool _isPosted;
 
@@ -206,13 +208,21 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             _runtime.Attempts.InterruptUnlogged(_replica.Group, attempt => !keys.Owns(attempt.Owner));
         }
 
-        _paused = _replica.Outbox.Paused == _seen.Paused ? _paused : _node.Policies.InForce(_replica.Outbox.Paused);
+        if (_replica.Outbox.Paused is var stored && stored != _seen.Paused)
+        {
+            var rules = new HoldRules(stored, _node.Policies.SentAfterRewind);
+            _holds = (rules, stored.WithHoldOf(PausedQueues.None), _node.Policies.InForce(stored));
+        }
+
         _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused, _replica.Ownership);
         DeclareAtMostOnce(term, tables);
-        var view = new ShardView(tables, _paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
+        int version = _replica.Engine.State.MachineVersion;
+        PausedQueues paused = version < EntityVersions.Release07 ? _holds.InForce : _holds.Pauses;
+        var view = new ShardView(tables, paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             Pressure = _node.ClientPressure.At(_node.Loop.Now),
-            MachineVersion = _replica.Engine.State.MachineVersion,
+            MachineVersion = version,
+            Holds = _holds.Rules,
             Tenants = _runtime.Caller.Tenants,
             FailuresOf = term.Services.FailuresOf,
             IsLocal = entity => _replica.Ownership?.Owns(entity.Span) != false,

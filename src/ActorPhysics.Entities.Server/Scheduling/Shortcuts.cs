@@ -1,4 +1,3 @@
-using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Machine.Limits;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Timers;
@@ -34,19 +33,19 @@ internal static class Shortcuts
             return AttemptResult.Postponed();
         }
 
+        if (RewindWaits.Find(view, attempt) is { } wait)
+        {
+            return wait;
+        }
+
         if (attempt.WouldBeSecond)
         {
             return AttemptResult.Lost(attempt, "The call gets one attempt at most, and an earlier leader may have made it.");
         }
 
-        if (ImportHold.Delays(view, attempt))
-        {
-            return AttemptResult.Postponed() with { RetryAfter = RestoredWork.Pause };
-        }
-
         if (item.Call.Origin is not { } firing)
         {
-            return RestoredWork.MustWait(view, attempt) ? AttemptResult.Postponed() : null;
+            return null;
         }
 
         if (TimerRows.FindAwaited(view.Tables, attempt.Owner, firing) is not { } timer)
@@ -54,9 +53,9 @@ internal static class Shortcuts
             return AttemptResult.Done();
         }
 
-        if (RestoredWork.MustWait(view, attempt, timer))
+        if (RewindWaits.Find(view, attempt, timer) is { } later)
         {
-            return AttemptResult.Postponed() with { RetryAfter = RestoredWork.Pause };
+            return later;
         }
 
         return firing.Timer == HandlerContext.Expiry && !item.IsUnordered ? expiries.HoldBack(view.Tables, attempt) : null;
@@ -70,7 +69,7 @@ internal static class Shortcuts
             if (end.Answer is { } plain && attempt.Failures is { Last.Status: not null } failures)
             {
                 bool isCertain = attempt.IsOwn && failures is { IsWhole: true, WereTurnedAway: true };
-                end.Answer = attempt.Fit(WithLastResponse(plain, failures, isCertain));
+                end.Answer = attempt.Fit(WithLastResponse(plain, Sends.CauseOf(ending), failures, isCertain));
             }
 
             return new AttemptResult(end, DeliveryOutcome.Refused);
@@ -84,9 +83,8 @@ internal static class Shortcuts
         return new AttemptResult(new Settlement { NextDue = due }, DeliveryOutcome.Delivered);
     }
 
-    private static ServiceAnswer WithLastResponse(ServiceAnswer plain, FailedAttempts failures, bool isCertain)
+    private static ServiceAnswer WithLastResponse(ServiceAnswer plain, string ended, FailedAttempts failures, bool isCertain)
     {
-        string ended = plain.IsCancelled ? "The call was cancelled" : "The deadline of the call has passed";
         DeliveryResult result =
             isCertain ? DeliveryResult.Refused($"{ended}, and every attempt was turned away.") : DeliveryResult.InDoubt(plain.Failure);
         DeliveryResult last = failures.Last;

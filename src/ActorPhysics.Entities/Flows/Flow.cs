@@ -56,9 +56,6 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Whether its code has read the time of day.</summary>
     public bool HasReadTime { get; set; }
 
-    /// <summary>Is added to the time that its code reads. It is zero unless the run only shows what the code would do at another time.</summary>
-    public TimeSpan ClockShift { get; init; }
-
     /// <summary>Those that run around its handler.</summary>
     public IEntityFilter[] Filters { get; set; } = [];
 

@@ -77,6 +77,9 @@ internal static class EffectIds
     public static ByteString OfClock(ulong clock, string label) =>
         Derive(Encode(new EffectId(default, new Coordinate(default, default, default, new LogIndex(clock)), default, 0)), label);
 
+    /// <summary>Stands for an application's own key where a receiver takes only ids.</summary>
+    public static EffectId OfOwnKey(string destination, string key) => Decode(OfClock(1, $"own\0{destination}\0{key}"));
+
     /// <summary>What the receiver of a message remembers it by.</summary>
     public static ByteString ReceiptOf(OwedItem message) =>
         ByteString.CopyFromUtf8(message.ClosedReceipts == 0 ? $"m{Decode(message.Id)}" : $"m{Decode(message.Id)}#{message.ClosedReceipts}");

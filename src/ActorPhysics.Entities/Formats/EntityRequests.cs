@@ -76,12 +76,12 @@ public static class EntityRequests
             Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
             Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
             Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
-            Operation.Load or Operation.Receipt or Operation.TimersFrom => hasKey,
-            Operation.TargetsFrom => hasKey && request.TargetsFrom.Length <= MaxPositionBytes,
+            Operation.Load or Operation.Receipt => hasKey,
+            Operation.PendingFrom => hasKey && request.PendingFrom.Length <= MaxPositionBytes,
+            Operation.PutBackStep => hasKey && IsValid(request.PutBackStep),
             Operation.EraseResult => hasKey && EntityEnvelope.IsInternal(key),
             Operation.PutBackPage => hasKey && IsValid(request.PutBackPage),
             Operation.Resend => hasKey && IsKey(request.Resend.Receiver.Span),
-            Operation.RepeatsFrom => request is { Key.IsEmpty: true, RepeatsFrom.Length: <= MaxPositionBytes },
             Operation.GateMessage => hasKey && Enum.IsDefined(request.GateMessage.Kind) && IsValid(request.GateMessage.Ticket),
             Operation.TicketStatus => hasKey && IsValid(request.TicketStatus),
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
@@ -99,7 +99,7 @@ public static class EntityRequests
 
     internal static bool IsCommand(EntityRequest request) =>
         request.OperationCase is Operation.Commit or Operation.Answer or Operation.Close or Operation.EraseResult or Operation.PutBackPage
-            or Operation.GateMessage or Operation.Resend;
+            or Operation.GateMessage or Operation.Resend or Operation.PutBackStep;
 
     /// <summary>Whether a timer from an export can be put back.</summary>
     internal static bool IsValidInPutBack(TimerRow timer) =>
@@ -120,7 +120,7 @@ public static class EntityRequests
     /// <summary>Null if the bytes are no valid call.</summary>
     internal static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>
         Parse(Calls, encoded) is { OperationCase: not EntityCall.OperationOneofCase.None, Trial: not { Message: null } } call
-        && call is { Repair: null } or { Message: not null, Repair: { Form: >= 0 and <= JsonTrailer.MaxNumber, AsOf: < MaxTime } }
+        && call is { Repair: null } or { Message: not null, Repair: { Form: >= 0 and <= JsonTrailer.MaxNumber } }
         && IsKey(call.Key.Span) && IsValid(call.Origin)
         && IsValidDelivery(call)
             ? call
@@ -184,7 +184,8 @@ public static class EntityRequests
             // A timer is checked before the commit, so no outcome that could cancel it may precede its own.
             Outcome outcome = commit.Outcomes[i];
             bool changesState = outcome.HasState || outcome.HasPatch || outcome.Collections.Count > 0;
-            if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || (commit.Version == 0 && changesState))
+            if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || (commit.Version == 0 && changesState)
+                || (outcome.Replaces is not null && !IsReplacement(commit)))
             {
                 return false;
             }
@@ -231,6 +232,12 @@ public static class EntityRequests
         && back.Collections.All(IsValid) && back.Timers.All(IsValidInPutBack) && back.Awaited.All(IsValidInPutBack)
         && back.Sent.All(IsValidAsSent);
 
+    private static bool IsReplacement(Commit commit) =>
+        commit.Outcomes is [{ Replaces: { Id: not 0, AsOf: <= MaxTime }, ChangeCase: not Outcome.ChangeOneofCase.None, Erases: false }];
+
+    private static bool IsValid(PutBackStep step) => step is { Id: not 0, StepCase: not PutBackStep.StepOneofCase.None }
+        && (step.Page is not { } page || (page.Work.Count <= MaxPageRows && (page.Items is null || IsValid(page.Items))));
+
     private static bool IsValidAsGather(AwaitedWork work) =>
         work is { Send: { HasEntity: true, WantsAnswer: false }, IsCancelled: false, Parts.Count: <= MaxQuestions }
         && work.Parts.All(static part => IsValidAsSent(part) && part.Send is { WantsAnswer: true } or { Message.Answer: not null })
@@ -248,6 +255,7 @@ public static class EntityRequests
         : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime, Cause.Length: 0 or EffectIdBytes }
             and { Subject.Length: <= MaxNameBytes, Firing: null or { Timer.Length: <= MaxNameBytes, Due: <= MaxTime } }
             and ({ LimitKey: "" } or { HasDestination: true, LimitKey.Length: <= MaxNameBytes })
+            and ({ OwnKey: "" } or { HasDestination: true, OwnKey.Length: <= MaxNameBytes })
             and not { HasEntity: true, WantsAnswer: true, Name.Length: > 0 }
             && (send.Destination.Length > 0 || IsKey(send.Entity.Span))
             && (send.Questions.Count == 0 || (send is { HasEntity: true, Questions.Count: <= MaxQuestions } && send.Questions.All(IsQuestion)));

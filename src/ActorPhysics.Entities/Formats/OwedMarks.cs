@@ -9,6 +9,11 @@ internal static class OwedMarks
 
     public static bool AreIn(EntityRequest command)
     {
+        if (command is { PutBackStep: not null } or { Commit.ExpectedPutBack: not 0 })
+        {
+            return true;
+        }
+
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             if (AreIn(command.Commit.Outcomes[i]))
@@ -21,8 +26,9 @@ internal static class OwedMarks
     }
 
     public static bool AreIn(Outcome outcome) =>
-        outcome.Missed is not null || (outcome.Sends.Count > 0 && outcome.Sends.Any(HasMark));
+        outcome.Missed is not null || outcome.Replaces is not null || (outcome.Sends.Count > 0 && outcome.Sends.Any(HasMark));
 
+    /// <summary>Removes what an earlier version can do without. A call with a key of its own waits for the upgrade.</summary>
     public static void RemoveFrom(Outcome outcome)
     {
         outcome.Missed = null;
@@ -39,5 +45,6 @@ internal static class OwedMarks
         && missed.MakeUps.All(static run => run is { Due: < EntityRequests.MaxTime, Message: not null });
 
     private static bool HasMark(Send send) =>
-        send.MayBeLost || send.NeedsEntity || (send.Questions.Count > 0 && send.Questions.Any(HasMark));
+        send.MayBeLost || send.NeedsEntity || send.OwnKey.Length > 0
+        || (send.Questions.Count > 0 && send.Questions.Any(HasMark));
 }

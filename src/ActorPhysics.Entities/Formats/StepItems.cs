@@ -42,8 +42,15 @@ internal static class StepItems
     public const string DelayTimer = "$step";
 
     public const string CheckTimer = "$step-check";
+    public const string WatchTimer = "$step-watch";
+
+    /// <summary>Only a put-back of release 0.6.0 has set it.</summary>
+    public const string ResumeTimer = "$step-resume";
 
     public const string EnteredEvent = "$step";
+
+    /// <summary>The timers that belong to a process's step, and so to its state.</summary>
+    public static string[] Timers => [DelayTimer, CheckTimer, WatchTimer, ResumeTimer];
 
     /// <summary>How many steps one run may make without waiting. It decides replicated state, so it cannot change.</summary>
     public const int MaxStepsInRow = 100;
@@ -51,7 +58,7 @@ internal static class StepItems
 
     public static bool IsMap(string name) => name is Main or Requests or Children;
 
-    /// <summary>Its item must not take an end before the parent has handled this answer, so nothing in the parent's lane may pass it.</summary>
+    /// <summary>Only a shard of version 24 returns a start.</summary>
     public static bool IsReturnedStart(Message? message) => message is { StepTag: not 0, Answer.Failure: TakenIdFailure };
 
     /// <summary>An item is JSON, so that it can be exported.</summary>

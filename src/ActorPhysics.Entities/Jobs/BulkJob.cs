@@ -35,14 +35,7 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         }
 
         State.StartedAt = Now;
-        string? cause = Context.Source.HasIds ? CreateStart() : null;
-        if (Context.Source.RepeatsLegacy || (cause is null && Context.Source.MayRepeat))
-        {
-            Context.Send(GetType(), Id, new HeldJob<TMessage>(start, After: "", cause));
-            return Task.CompletedTask;
-        }
-
-        return SendBatchAsync(start, after: "", cause);
+        return SendBatchAsync(start, after: "", Context.Source.HasIds ? CreateStart() : null);
     }
 
     public void Handle(StopJob _)
@@ -74,10 +67,6 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         if (next.After is null)
         {
             End(JobStatus.Done);
-        }
-        else if (next.Start is null && Context.Source.MayRepeat)
-        {
-            Context.Send(GetType(), Id, new HeldJob<TMessage>(next.Job, next.After, Start: null));
         }
         else if (rest > TimeSpan.Zero)
         {
@@ -143,7 +132,7 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
         }
 
         HashSet<string> selected = [.. batch.Ids];
-        if (Context.Source.MayRepeat)
+        if (Context.Source.WasRewound)
         {
             batch = await new UnsettledEntities(Client.Caller, walk.Type).AddToAsync(batch, after, limit).ConfigureAwait(true);
         }
@@ -157,7 +146,7 @@ public abstract class BulkJob<TState, TMessage> : Entity<JobState>
             }
             else
             {
-                Context.Send(GetType(), Id, new PassedOver<TMessage>(job.Message, id, start!));
+                Context.Send(GetType(), Id, new PassedOver<TMessage>(job.Message, id, start));
 
                 // Its message has the same id each time, so the receiver ignores a second one.
                 Context.Outcome.Sends[^1].IsIdempotent = true;

@@ -9,11 +9,11 @@ namespace ActorPhysics.Entities.Jobs;
 [MaySkipPeriods]
 internal sealed record ContinueJob<TMessage>(StartJob<TMessage> Job, string? After, DateTimeOffset BeganAt, TimeSpan Pause, string? Start = null);
 
-/// <summary>The rest of a job whose first keys cannot be had. It becomes a dead letter, and is delivered only by a forced requeue.</summary>
+/// <summary>The rest of a job that release 0.6.0 has held. Only a forced requeue delivers it.</summary>
 internal sealed record HeldJob<TMessage>(StartJob<TMessage> Job, string After, string? Start);
 
 /// <summary>An entity that may have been a receiver, and that a restore had erased when the job came to it.</summary>
-internal sealed record PassedOver<TMessage>(TMessage Message, string Id, string Start);
+internal sealed record PassedOver<TMessage>(TMessage Message, string Id, string? Start);
 
 /// <summary>What the scheduler knows of a job's messages to itself.</summary>
 internal static class JobMessages

@@ -17,8 +17,6 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
 
     public bool OwesAnswer => Parent is { IsAnswered: false };
 
-    public static bool IsGone(ServiceAnswer end) => end.Failure == GoneFailure;
-
     /// <param name="isInDoubt">Null to go by what has happened to the child.</param>
     public ServiceAnswer FailureOf(string reason, bool? isInDoubt = null)
     {
@@ -78,7 +76,6 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
         else
         {
             store.Main.Set(ResultKey, end);
-            RepeatAfterPutBack(parent);
         }
     }
 
@@ -92,16 +89,6 @@ internal sealed class ChildRole(HandlerContext context, StepStore store, StepSen
 
         ServiceAnswer? end = IsStartedBy(probe) ? await store.Main.FindAsync(ResultKey, ServiceAnswer.Parser).ConfigureAwait(true) : null;
         Tell(probe.Parent!, new StepSignal(probe.Tag, IsRepeat: true).ToMessage(StepSignal.Ended, context.Cause, end ?? Gone()));
-    }
-
-    /// <summary>The parent may have a receipt for this end, from before a put-back of both. The answer to a probe has a new id.</summary>
-    private void RepeatAfterPutBack(ParentRow parent)
-    {
-        if (context.Source.Restores.WasPutBack)
-        {
-            Message probe = new StepSignal(parent.Tag, parent.Key).ToMessage(StepSignal.Probe, parent.Context);
-            sends.AddAsNew(new Send { Entity = sends.Self, Message = probe });
-        }
     }
 
     private static ServiceAnswer Gone() => new() { Failure = GoneFailure };

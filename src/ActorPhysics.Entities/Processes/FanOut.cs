@@ -49,14 +49,6 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
 
     public static string KeyOfLeft(ulong tag) => $"left {tag:x16}";
 
-    /// <summary>The requests of the fan-outs that an outcome begins, each with the item that stores it.</summary>
-    public static IEnumerable<(Item Item, Send Request)> RequestsStoredBy(Outcome outcome) =>
-        from edits in outcome.Collections
-        where edits.Name == StepItems.Requests
-        from item in edits.Items
-        where !item.Value.IsEmpty && item.Key.ToStringUtf8().StartsWith(RequestsPrefix, StringComparison.Ordinal)
-        select (item, StepMap.Decode(item, Send.Parser));
-
     public RunningItem? Find(ulong tag) => row.Running.FirstOrDefault(item => item.Tag == tag);
 
     public void StoreRequests(Send[] requests)
@@ -83,49 +75,6 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
             Start(item ?? await AddItemAsync(request.Subject).ConfigureAwait(true), request);
         }
     }
-
-    /// <summary>Starts a running item again under another identity, so that it meets neither the id nor the tag of an undone child.</summary>
-    public async ValueTask StartAsOtherAsync(RunningItem item)
-    {
-        item.Identity = IdentityOf($"other than {item.Identity.ToBase64()}");
-        item.Tag = FindFreeTag(item.Identity);
-        Start(item, await ReadRequestAsync(item.Index).ConfigureAwait(true));
-    }
-
-    /// <summary>
-    /// The shard may have returned the item's start, and the end is then that of an undone child. So a parent that was put back sends it to
-    /// itself, behind that answer.
-    /// </summary>
-    /// <returns>False if the end has been through that lane since the item's start and the last put-back, or need not.</returns>
-    public bool TryRequeueEnd(RunningItem item, Message end)
-    {
-        StepSignal signal = StepSignal.In(end);
-        StepSignal requeued = signal with { Nonce = item.Nonce, PutBacks = context.Source.Restores.PutBacks };
-        bool hasPassed = requeued == signal;
-
-        // The child's result may be ahead with a former nonce, and then goes round again. The news that the child is gone must stay behind it.
-        if (requeued.PutBacks == 0 || (hasPassed && (signal.IsSecondPass || !ChildRole.IsGone(end.Answer))))
-        {
-            return false;
-        }
-
-        requeued = requeued with { IsSecondPass = hasPassed };
-        sends.AddAsNew(new Send { Entity = sends.Self, Message = requeued.ToMessage(StepSignal.Ended, end.Context, end.Answer) });
-        return true;
-    }
-
-    /// <summary>For an item that a put-back has yet to start again. Its child may be gone by then, and cannot tell its end a second time.</summary>
-    public void KeepEarlyEnd(ulong tag, ServiceAnswer end)
-    {
-        if (context.Source.Restores.WasPutBack && !ChildRole.IsGone(end))
-        {
-            store.Requests.Set(KeyOfEarlyEnd(tag), end);
-        }
-    }
-
-    /// <summary>Null unless the child is gone, and has told its end before its item was started again.</summary>
-    public async ValueTask<ServiceAnswer?> FindEarlyEndAsync(ulong tag, ServiceAnswer present) =>
-        ChildRole.IsGone(present) ? await store.Requests.FindAsync(KeyOfEarlyEnd(tag), ServiceAnswer.Parser).ConfigureAwait(true) : null;
 
     /// <param name="end">The answer of a call, or the news of a child's end or refusal.</param>
     public async ValueTask HoldAsync(RunningItem item, Message end)
@@ -220,7 +169,7 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
     {
         if (MayGoOn && HasWork && !row.IsContinuing)
         {
-            // As an answer, it is exported with its process. In a lane of its own, it passes the late answers that wait for the next step.
+            // In a lane of its own, it passes the late answers that wait for the next step.
             Message next = new StepSignal(row.Tag).ToMessage(StepSignal.Next, row.Context, new ServiceAnswer { Body = ByteString.Empty });
             sends.AddAsNew(new Send { Entity = sends.Self, Message = next, IsUnordered = true });
             row.IsContinuing = true;
@@ -231,8 +180,6 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
             store.Main.Set(KeyOfLeft(row.Tag), row is { Held: 0, Running.Count: 0 } ? null : row);
         }
     }
-
-    private static string KeyOfEarlyEnd(ulong tag) => $"early {tag:x16}";
 
     private void RemoveAnswer(int index)
     {
@@ -275,10 +222,6 @@ internal sealed class FanOut(FanOutRow row, HandlerContext context, StepStore st
             RunningItem? before = await store.Requests.FindAsync(key, RunningItem.Parser).ConfigureAwait(true);
             item.Identity = IdentityOf($"about {subject}\0{before?.Identity.ToBase64()}");
             store.Requests.Set(key, item);
-        }
-        else if (row.Started == 0 && context is { Source.MayRepeat: true, Logger: { } logger })
-        {
-            SubjectWarnings.RepeatsFanOut(logger, context.Type.Name, context.Id);
         }
 
         item.Tag = FindFreeTag(item.Identity);

@@ -65,6 +65,14 @@ internal sealed partial class FanOutPlan
             throw new ArgumentException("Calls with one name would cancel each other. To cancel them, use CancelOnLeave.", nameof(options));
         }
 
+        if (options?.IdempotencyKey is not null)
+        {
+            throw new ArgumentException(
+                "The other system would take calls with one idempotency key for one call. To give each its own, "
+                + "make them with Call, in a handler or in a child.",
+                nameof(options));
+        }
+
         _row.Destination = HandlerContext.RequireDestination(destination);
         _row.Options = JsonSerializer.Serialize((options ?? new CallOptions()) with { IsUnordered = true }, OptionsJson.Default.CallOptions);
         return this;

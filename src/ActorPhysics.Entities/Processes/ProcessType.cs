@@ -63,9 +63,6 @@ internal sealed class ProcessType
     /// <exception cref="NotSupportedException">The class cannot be a process.</exception>
     public static ProcessType? Of(Type entity, Type state) => TypeShape.Lineage(entity).Any(IsBase) ? new ProcessType(entity, state) : null;
 
-    /// <summary>Whether a process that has come to wait this often must have been in one step twice.</summary>
-    public bool MustHaveLooped(long stepCount) => stepCount > _steps.Count + _starts.Count + _stepsAfterAll.Count;
-
     /// <param name="answer">The name of the answer that it must take; null if it must take none.</param>
     public StepMethod? FindStep(string name, string? answer = null) =>
         _steps.GetValueOrDefault(name) is { } step && step.Answer?.Name == answer ? step : null;

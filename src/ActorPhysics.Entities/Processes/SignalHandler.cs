@@ -78,28 +78,10 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         if (fanOut.Find(tag) is not { } item)
         {
             // After a put-back, the item has yet to be started again, and then gets this answer once more.
-            bool isEarly = row.Phase == FanOutPhase.Open && row.Started < row.Count;
-            if (isEarly && message.Name == StepSignal.Ended)
-            {
-                fanOut.KeepEarlyEnd(tag, message.Answer);
-            }
-
-            return isEarly;
+            return row.Phase == FanOutPhase.Open && row.Started < row.Count;
         }
 
-        if (message.Name == StepSignal.Ended && fanOut.TryRequeueEnd(item, message))
-        {
-            return true;
-        }
-
-        Message end = message;
-        if (message.Name == StepSignal.Ended && await fanOut.FindEarlyEndAsync(tag, message.Answer).ConfigureAwait(true) is { } early)
-        {
-            end = new Message(message) { Answer = early };
-            isFailure = !early.HasBody;
-        }
-
-        await fanOut.HoldAsync(item, end).ConfigureAwait(true);
+        await fanOut.HoldAsync(item, message).ConfigureAwait(true);
         if (row.Phase == FanOutPhase.Open && (fanOut.HasAllAnswers || (isFailure && row.StopsOnFailure)))
         {
             WaitEnds ends = runner.Ends.WithEndBy(message.StepTag);
@@ -153,11 +135,7 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
 
     private async ValueTask OnStartedAsync(StepSignal signal)
     {
-        if (StepItems.IsReturnedStart(message))
-        {
-            await OnIdTakenAsync(signal.Tag).ConfigureAwait(true);
-        }
-        else if (message.Answer.HasRefusal)
+        if (message.Answer.HasRefusal || StepItems.IsReturnedStart(message))
         {
             await TryHoldAsync(signal.Tag, isFailure: true).ConfigureAwait(true);
         }
@@ -169,18 +147,6 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         }
     }
 
-    private async ValueTask OnIdTakenAsync(ulong tag)
-    {
-        if (await Work.FindAsync(tag).ConfigureAwait(true) is { Row.Phase: FanOutPhase.Open } fanOut && fanOut.Find(tag) is { } item)
-        {
-            await fanOut.StartAsOtherAsync(item).ConfigureAwait(true);
-        }
-        else
-        {
-            await TryHoldAsync(tag, isFailure: true).ConfigureAwait(true);
-        }
-    }
-
     private async ValueTask OnEndedAsync(StepSignal signal)
     {
         bool hasResult = message.Answer.HasBody;
@@ -188,12 +154,6 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         if (isHeld || !hasResult || signal.IsRepeat || StepTags.DropsLateAnswer(signal.Tag))
         {
             return;
-        }
-
-        // A failure is tried again, and a refusal is not. An end that the parent has sent to itself must not hold up its lane.
-        if (context.Source.Restores.WasPutBack && signal.PutBacks == 0 && State is { Step: not null, HasEnded: false })
-        {
-            throw new InvalidOperationException("The parent was put back, and has not come to the step of this child again.");
         }
 
         throw new RefusedException(
@@ -284,7 +244,7 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         }
     }
 
-    /// <summary>An export holds only so many requests. If it has none at all, the operator has removed them so that no call is repeated.</summary>
+    /// <summary>Only a put-back of release 0.6.0 has set this timer. Its line held some of the running calls, or none.</summary>
     private void OnPutBack(ulong[] awaited)
     {
         foreach (FanOut fanOut in Work.Current)

@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -18,6 +17,7 @@ internal sealed class StepCauses
     private readonly StoredWait[] _waits;
     private readonly WaitCause? _stored;
     private readonly long _stepCount;
+    private readonly DateTimeOffset _waitsSince;
 
     // Causes are null for a client's request, and in a shard that takes none.
     private readonly ByteString? _handled;
@@ -25,7 +25,6 @@ internal sealed class StepCauses
     private ByteString? _causeOfLastStep;
     private ByteString? _replacement;
     private bool _hasEnded;
-    private bool _hasMetRival;
 
     // How many sends and timers of the outcome have their cause.
     private int _sends;
@@ -38,57 +37,34 @@ internal sealed class StepCauses
         _waits = StoredWait.AllOf(State);
         _stored = WaitCause.Of(State, _entity);
         _stepCount = State.StepCount;
+        _waitsSince = _waits is [] ? context.Now : State.StepSince.GetValueOrDefault();
         _handled = context.Source.HasIds ? context.Source.Id : null;
         _cause = _handled;
     }
-
-    /// <summary>Null unless a step has run whose work needs a mark that the handled message lacks.</summary>
-    public RepeatedStep? Repeat { get; private set; }
 
     private ProcessState State => (ProcessState)_context.State;
 
     private bool HasMoved => State.StepCount != _stepCount;
 
-    private WaitEnds Ends => _context.Process!.Ends;
-
-    /// <summary>Whether a lost history may have used the ids that derive from the stored wait or from the handled work.</summary>
-    private bool IsRepeated =>
-        _context.Source.HasIds
-        && (_context.Source.MayRepeat || _stored is { IsRepeated: true } || Ends is { HasDelayDue: true, IsDelayNew: false });
-
-    private ulong WaitsSince => (ulong)Math.Max(0, State.StepSince?.ToUnixTimeMilliseconds() ?? 0);
-
-    private bool IsStoredWaitLegacy => _stored?.IsLegacy ?? _waits.Length > 0;
+    /// <summary>Whether a lost history may have used the ids that derive from the stored wait.</summary>
+    private bool IsRepeated => _stored is { IsRepeated: true }
+        || (ulong)Math.Max(0, _waitsSince.ToUnixTimeMilliseconds()) < _context.Process!.Ends.RewoundAt;
 
     /// <summary>Call before the stored wait's step runs, or is put off.</summary>
     public void OnEnded(StoredWait wait)
     {
         _hasEnded = _context.Source.HasIds && !HasMoved;
-        bool hasRival = Array.Exists(_waits, other => other != wait && other.Then == wait.Then);
-        _hasMetRival |= hasRival && wait.Kind == StoredWait.Condition;
-        if (hasRival && IsStoredWaitLegacy && FindLostMs() is { } lostMs)
-        {
-            MarkAsRepeated(lostMs);
-        }
-        else if (wait.Kind == StoredWait.Condition ? MayRepeatLegacyWait() : HasLostDelay())
-        {
-            MarkAsRepeated(lengthMs: 0);
-        }
-        else if (hasRival && !_context.Source.MayRepeat && FindHeadStartOfRival() is > 0 and var headStart)
-        {
-            MarkAsRepeated(headStart, KeyDoubt.None);
-        }
-
         if (!_hasEnded || _stored is null)
         {
             return;
         }
 
-        if (_stored.HasEnded || wait.Kind == StoredWait.Delay || (wait.Kind == StoredWait.Answer && hasRival && !_stored.IsLegacy))
+        bool hasRival = Array.Exists(_waits, other => other != wait && other.Then == wait.Then);
+        if (_stored.HasEnded || wait.Kind == StoredWait.Delay || (wait.Kind == StoredWait.Answer && hasRival))
         {
             SwitchTo(_stored.Id);
         }
-        else if (wait.Kind == StoredWait.Condition && !_stored.IsLegacy)
+        else if (wait.Kind == StoredWait.Condition)
         {
             OnMet(_stored.Id, wait.Then, Array.Find(_waits, static other => other.Kind == StoredWait.Delay)?.Then);
         }
@@ -97,11 +73,7 @@ internal sealed class StepCauses
     /// <summary>A condition that holds at once may hold only later when the work is done again, so both give the same cause.</summary>
     public void OnPassed(Step step, StepMethod next)
     {
-        if (step.Next is null && _context.Source.RepeatsLegacy)
-        {
-            MarkAsRepeated(lengthMs: 0);
-        }
-        else if (step.Next is null && _cause is not null)
+        if (step.Next is null && _cause is not null)
         {
             OnMet(WaitAfter(_cause), next.Name, step.Waits.OfType<DelayWait>().MinBy(static wait => wait.Delay)?.Then.Name);
         }
@@ -139,11 +111,6 @@ internal sealed class StepCauses
             SwitchTo(_cause);
         }
 
-        if (_hasMetRival && _stored is not null && _context.Logger is { } logger && _context.Process!.Type.MustHaveLooped(_stepCount))
-        {
-            _context.Type.Types.SubjectWarnings.CheckRound(_context.Outcome, _stored.Id, _context.Type, logger);
-        }
-
         if (!_context.Source.HasIds || _context.Outcome.Deleted || State.GetWaits().Length == 0)
         {
             return;
@@ -152,8 +119,8 @@ internal sealed class StepCauses
         WaitCause? wait = (HasMoved ? _causeOfLastStep : _cause) switch
         {
             _ when !HasMoved && !_hasEnded => _stored,
-            null => new WaitCause(CreateCause(), HasEnded: !HasMoved, IsLegacy: false),
-            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, _context.Source.RepeatsLegacy, IsRepeated),
+            null => new WaitCause(CreateCause(), HasEnded: !HasMoved),
+            var cause => new WaitCause(HasMoved ? WaitAfter(cause) : cause, HasEnded: !HasMoved, IsRepeated),
         };
         wait?.StoreIn(State, _entity);
     }
@@ -173,49 +140,10 @@ internal sealed class StepCauses
         {
             SwitchTo(step == stepOfDelay ? wait : EffectIds.Derive(wait, $"met by {EffectIds.RootOf(_cause)}"));
         }
-        else if (step == stepOfDelay && _context.Source.HasIds && Ends.IsDelayNew && !IsRepeated)
+        else if (step == stepOfDelay && _context.Source.HasIds && !IsRepeated)
         {
             // A restore may undo this request, and the delay then repeats the step. A request after a restore is new work.
             SwitchTo(wait);
-        }
-    }
-
-    private bool MayRepeatLegacyWait() => _context.Source.RepeatsLegacy || (IsStoredWaitLegacy && _context.Source.MayRepeat);
-
-    /// <summary>A state of release 0.5.0 that is put back without its timers gets a delay with a new id.</summary>
-    private bool HasLostDelay() => _stored is null && _context.Source is { MayRepeat: true, Origin.TimerToken: not 0, Firing: { } firing }
-        && EffectIds.RootOf(firing) == EffectIds.RootOf(EffectIds.OfClock(1, ""));
-
-    /// <summary>
-    /// For how long a lost history may have gone on after it ended the stored legacy wait; null if the wait has been through no restore. That may
-    /// have been early, so even a delay that falls due after the restore can repeat a step.
-    /// </summary>
-    private ulong? FindLostMs()
-    {
-        WorkSource source = _context.Source;
-        ulong since = WaitsSince;
-        if (source.Restores is { WasPutBack: false, RestoredAt: var restoredAt } && since < restoredAt)
-        {
-            return restoredAt - since;
-        }
-
-        return _stored is not null || source.MayRepeat || source.Restores.WasPutBack ? source.NowMs - Math.Min(source.NowMs, since) : null;
-    }
-
-    /// <summary>The head start of a step to which another wait may have led in a lost history, under the same ids.</summary>
-    private ulong FindHeadStartOfRival() => _context.Source switch
-    {
-        { HasIds: false } => 0,
-        { Restores.FirstRunOfDelay: { } first } => Math.Max(first.To - first.From, ClockSkew.MaxMs) | HeadStart.PutBackMark,
-        { Restores.RestoredAt: var restoredAt } => WaitsSince + ClockSkew.MaxMs < restoredAt ? restoredAt - WaitsSince : 0,
-    };
-
-    /// <summary>A client's own call is new work.</summary>
-    private void MarkAsRepeated(ulong lengthMs, KeyDoubt doubt = KeyDoubt.Release)
-    {
-        if (_context.Source.Id is not null)
-        {
-            Repeat ??= new RepeatedStep(_context.Outcome, doubt, lengthMs);
         }
     }
 

@@ -53,7 +53,6 @@ internal sealed class StepRunner(ProcessType type, HandlerContext context, Messa
         ByteString reply = await DispatchAsync(handler, request).ConfigureAwait(true);
         Causes.Finish();
         await Work.FinishAsync(isWaiting: !context.Outcome.Deleted && _waits is not [], _end).ConfigureAwait(true);
-        Causes.Repeat?.MarkLaterWork();
         return reply;
     }
 

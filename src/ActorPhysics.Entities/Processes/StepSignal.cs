@@ -8,10 +8,10 @@ namespace ActorPhysics.Entities.Processes;
 /// <param name="Parent">The parent's key, in a message to a child.</param>
 /// <param name="Nonce">A child replies to its start with it.</param>
 /// <param name="IsRepeat">The child may have told its end before.</param>
-/// <param name="Awaited">The tags of the requests that a put-back has brought along.</param>
+/// <param name="Awaited">The tags of the requests that a put-back of release 0.6.0 has brought along.</param>
 /// <param name="HasGivenId">In a start: the step has named the child, so other starts may have had the same id.</param>
-/// <param name="PutBacks">In an end that the parent has sent to itself: how often it had been put back. The nonce is then that of the item.</param>
-/// <param name="IsSecondPass">In such an end: it has been through the parent's lane once with that nonce.</param>
+/// <param name="PutBacks">Unused, but in the stored messages of release 0.6.0.</param>
+/// <param name="IsSecondPass">So is this.</param>
 internal sealed record StepSignal(
     ulong Tag = 0,
     string? Parent = null,
@@ -35,8 +35,8 @@ internal sealed record StepSignal(
     public const string Next = StepItems.NextMessage;
 
     // Timers.
-    public const string Watch = "$step-watch";
-    public const string Resume = "$step-resume";
+    public const string Watch = StepItems.WatchTimer;
+    public const string Resume = StepItems.ResumeTimer;
 
     private static readonly Handler Codec = new(typeof(StepSignal)) { Name = StepDue.MessageName };
 

@@ -8,13 +8,11 @@ namespace ActorPhysics.Entities.Processes;
 /// that never comes, and drops it with them.
 /// </summary>
 /// <param name="HasEnded">The wait has ended under this cause, and its step was missing.</param>
-/// <param name="IsLegacy">The wait repeats one of release 0.5.0, so a step after a condition derives from the message that was handled.</param>
 /// <param name="IsRepeated">A history that a restore or put-back has undone may have had a wait with this id.</param>
-internal sealed record WaitCause(ByteString Id, bool HasEnded, bool IsLegacy, bool IsRepeated = false)
+internal sealed record WaitCause(ByteString Id, bool HasEnded, bool IsRepeated = false)
 {
     private const string Name = "$keys";
     private const string Ended = "-ended";
-    private const string Legacy = "-legacy";
     private const string Repeated = "-repeated";
 
     public static bool IsOne(StoredWait wait) => wait.Then.StartsWith(Name, StringComparison.Ordinal);
@@ -24,13 +22,12 @@ internal sealed record WaitCause(ByteString Id, bool HasEnded, bool IsLegacy, bo
         ? new WaitCause(
             StoredCause.Read(stored.Subject, entity),
             HasEnded: stored.Then.Contains(Ended, StringComparison.Ordinal),
-            IsLegacy: stored.Then.Contains(Legacy, StringComparison.Ordinal),
             IsRepeated: stored.Then.Contains(Repeated, StringComparison.Ordinal))
         : null;
 
     public void StoreIn(ProcessState state, ByteString entity)
     {
-        string name = Name + (HasEnded ? Ended : "") + (IsLegacy ? Legacy : "") + (IsRepeated ? Repeated : "");
+        string name = Name + (HasEnded ? Ended : "") + (IsRepeated ? Repeated : "");
         var stored = new StoredWait(StoredWait.Answer, StoredCause.Write(Id, entity), name);
         state.SetStep(state.Step, state.StepSince, state.StepCount, state.OverdueAt, StoredWait.Join([.. StoredWait.AllOf(state), stored]));
     }

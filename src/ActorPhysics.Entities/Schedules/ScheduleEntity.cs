@@ -132,23 +132,7 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
 
         // Whichever timer sends it, and however late, the message has the id of its scheduled time.
         Context.Outcome.Sends[^1].Firing = new CalendarFiring { Timer = NextTimer, Due = (ulong)time.ToUnixTimeMilliseconds() };
-        MarkIfInDoubt(Context.Outcome.Sends[^1]);
         return message;
-    }
-
-    /// <summary>Release 0.5.0 gave a time another id if it caught up on it, or had changed the times.</summary>
-    private void MarkIfInDoubt(Send message)
-    {
-        WorkSource source = Context.Source;
-        ulong time = message.Firing.Due;
-        ulong lostMs = source.Restores.RestoredAt - Math.Min(source.Restores.RestoredAt, time);
-        bool isOwnFiring = source.Origin?.Timer == NextTimer && source.DueOfFiring == time && State.Former is null;
-
-        // The timer that a change of the times sets is new work, although its time may not be.
-        if (!isOwnFiring && (source.RepeatsLegacy || (source.Restores.IsOfLegacyBackup && lostMs > 0)))
-        {
-            KeyDoubts.Mark(message, KeyDoubt.Release, lostMs);
-        }
     }
 
     /// <summary>This build has the schedule, so the mistake is its own, and the timer must not wait for another build.</summary>

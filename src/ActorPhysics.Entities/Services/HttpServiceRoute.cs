@@ -39,7 +39,7 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
             request.Content = HttpEffectDeliverer.JsonOf(BodyOf(call, delivery.Effect.Payload));
         }
 
-        service.Configure?.Invoke(call, delivery.IdempotencyKey.ToString(), request);
+        service.Configure?.Invoke(call, delivery.Key, request);
         delivery = delivery with { FinalStatuses = _finalStatuses };
         DeliveryResult result = await HttpEffectDeliverer.SendAsync(client, request, delivery, cancellation).ConfigureAwait(false);
         return result.Outcome != DeliveryOutcome.Delivered ? result.WithError(ErrorIn(result.Answer.Span))

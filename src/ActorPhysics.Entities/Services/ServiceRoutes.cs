@@ -83,7 +83,7 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     private static Task<DeliveryResult> CallAsync<TRequest, TReply>(
         Func<TRequest, string, CancellationToken, Task<TReply>> function, EffectDelivery delivery,
         CancellationToken cancellation) =>
-        KeyScope.AttemptAsync(delivery.IdempotencyKey.ToString(), () => RunAsync(function, delivery, cancellation));
+        KeyScope.AttemptAsync(delivery.Effect.Id.ToString(), () => RunAsync(function, delivery, cancellation));
 
     private static async Task<DeliveryResult> RunAsync<TRequest, TReply>(
         Func<TRequest, string, CancellationToken, Task<TReply>> function, EffectDelivery delivery, CancellationToken cancellation)
@@ -94,7 +94,7 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
         history.Begin();
         try
         {
-            TReply reply = await function(RequestOf<TRequest>(delivery), delivery.IdempotencyKey.ToString(), cancellation).ConfigureAwait(false);
+            TReply reply = await function(RequestOf<TRequest>(delivery), delivery.Key, cancellation).ConfigureAwait(false);
             history.NoteAccepted();
             return delivery.MaxAnswerBytes == 0 ? DeliveryResult.Delivered : ServiceAnswers.Done(reply);
         }

@@ -121,11 +121,6 @@ internal static class Calendar
         }
     }
 
-    /// <summary>Whether a repeating timer falls due a second time by then, and so skips that time if it has yet to fire.</summary>
-    public static bool IsDueAgainBy(TimerRow timer, ulong time) => timer.Due < time && (timer.Schedule is { } schedule
-        ? TryFindNext(schedule, timer.Due, out ulong next) && next != 0 && next <= time
-        : timer.PeriodMs != 0 && timer.PeriodMs <= time - timer.Due);
-
     private static string ToStored(string cron) =>
         FieldsOf(cron) is [.., [BothDays, not EitherDay, ..]] ? cron.Remove(cron.IndexOf(BothDays, StringComparison.Ordinal), 1) : cron;
 

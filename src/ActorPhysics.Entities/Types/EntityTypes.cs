@@ -25,10 +25,6 @@ internal sealed class EntityTypes
     /// <summary>The types whose data no code needs any more.</summary>
     public HashSet<string> Removed { get; } = new(StringComparer.Ordinal);
 
-    public SubjectWarnings SubjectWarnings { get; } = new();
-
-    public ClockWarnings ClockWarnings { get; } = new();
-
     /// <summary>In a unit test, the receivers of messages need no registration.</summary>
     public bool AddsOnDemand { get; init; }
 

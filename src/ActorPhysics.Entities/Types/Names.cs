@@ -13,9 +13,8 @@ internal static class Names
     /// <summary>No handler has this name.</summary>
     public const string RepairMessage = "$repair";
 
-    public const string PutBackOvertaken = "It was deleted meanwhile, or another import is putting it back. Run the import again.";
-
-    public const string AwaitsImport = "An import has put it back, so transactions wait until that ends. 'actorphysics outbox' says what ends it.";
+    public const string AwaitsImport =
+        "An import is putting the entity back. If that has stopped, 'actorphysics waiting' says what ends it.";
 
     public static readonly ByteString RepairChanged = ByteString.CopyFromUtf8("true");
     public static readonly ByteString RepairUnchanged = ByteString.CopyFromUtf8("false");
@@ -39,4 +38,12 @@ internal static class Names
             : null;
         return problem is null ? text! : throw new EntityException(EntityFailure.InvalidRequest, $"The {what} {problem}.");
     }
+
+    /// <summary>An idempotency key must pass through an HTTP header unchanged, and fit the common providers' limit.</summary>
+    public static string RequireCallKey(string key) =>
+        key.Length is > 0 and <= 255 && !key.AsSpan().ContainsAnyExceptInRange(' ', '~') && key.Trim().Length == key.Length
+            ? key
+            : throw new EntityException(
+                EntityFailure.InvalidRequest,
+                "A call's idempotency key must have 1 to 255 printable ASCII characters, and no space at either end.");
 }

@@ -31,13 +31,13 @@ internal sealed class DelivererRuns
     {
         lock (_gate)
         {
-            if (_runs.TryGetValue(delivery.IdempotencyKey, out DelivererRun? earlier))
+            if (_runs.TryGetValue(delivery.Effect.Id, out DelivererRun? earlier))
             {
                 run = earlier;
                 return false;
             }
 
-            run = new DelivererRun(delivery.IdempotencyKey, delivery.History);
+            run = new DelivererRun(delivery.Effect.Id, delivery.History);
             _runs.Add(run.Key, run);
             return true;
         }

@@ -66,7 +66,7 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
         string? key = KeyIn(request.Headers) ?? KeyIn(request.Content?.Headers);
         if (key is null)
         {
-            key = delivery.IdempotencyKey.ToString();
+            key = delivery.Key;
             request.Headers.Add(EffectHeaders.IdempotencyKey, key);
         }
 

@@ -5,6 +5,8 @@ using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Nodes.Monitoring;
 
@@ -14,6 +16,9 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
 {
     private const int MaxQueuesNamed = 3;
     private const int MaxEntitiesNamed = 10;
+
+    private const string HowToRelease =
+        "Compare 'actorphysics waiting' with the receivers' records, and then run 'actorphysics waiting release --all'.";
 
     private static readonly TimeSpan LateAfter = TimeSpan.FromMinutes(1);
     private static readonly BacklogReading None = new([], PausedQueues.None, default);
@@ -28,6 +33,14 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
 
     /// <summary>The first entities in the queue <see cref="OwedQueues.Erasures"/>.</summary>
     private string[] Unsettled { get; init; } = [];
+
+    /// <summary>Null unless the group keeps its work in a store.</summary>
+    private WaitingPage? Waiting { get; init; }
+
+    /// <summary>Whether entities were put back, and are frozen or not released.</summary>
+    public bool HasOpenPutBack => Waiting is { Frozen: > 0 } || PutBacks.Any();
+
+    private IEnumerable<OpenRewind> PutBacks => Waiting?.Rewinds.Where(static each => each.Id != ReleaseControl.RestoreId) ?? [];
 
     /// <summary>Call it on the loop.</summary>
     public static BacklogReading Of(NodeCore node, ReplicaActor replica)
@@ -48,6 +61,7 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
         return new BacklogReading(queues, paused, now)
         {
             HasNoRoomForDead = replica.Outbox.Dead.Count >= OutboxState.MostDead,
+            Waiting = OwedWork.HasStore(replica) ? WaitingEffects.Read(node, replica, from: null) : null,
             Unsettled = queues.Any(queue => queue.Name == OwedQueues.Erasures) ? replica.ReadState(ReadUnsettled) ?? [] : [],
         };
     }
@@ -62,7 +76,8 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
         string[] named = [.. Paused.Names.Where(name => name != OwedQueues.Timers || !ImportMarks.OwnTimers(Paused))];
         string?[] notices =
         [
-            Import(), Pauses(named), Releases(destinations), UnknownDestinations(destinations), Fullness(full),
+            Import(), Frozen(), Pauses(named), Releases(destinations), UnreleasedPutBacks(),
+            UnknownDestinations(destinations), Fullness(full),
             .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters(), Periods(),
         ];
         return [.. notices.OfType<string>()];
@@ -92,25 +107,34 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
         : $"The backlog of {Few(full)} has reached its limit. Whatever would add to it waits: mend or resume the destination.";
 
     private string? Import() => ImportMarks.OwnTimers(Paused)
-        ? "An import has paused the timers, and the messages and transactions of its entities. If it no longer runs, run it again, or give it up "
-            + "with 'actorphysics outbox resume --timers'."
+        ? "An import of release 0.6.0 has paused the timers, and the messages and transactions of its entities. Export "
+            + "its backup again and import that, or give it up. Then run 'actorphysics outbox resume --timers'."
         : null;
 
-    private bool IsStopped(QueueStatus queue) => queue.IsPaused || (queue.Name == OwedQueues.Messages && ImportMarks.HoldMessages(Paused));
+    private string? Frozen() => Waiting is { Frozen: > 0 and var frozen }
+        ? $"An import has frozen {frozen} of its entities, which take no calls. If it no longer runs, run it again, "
+            + "or give it up with 'actorphysics entities thaw'."
+        : null;
+
+    private string? UnreleasedPutBacks() => PutBacks.Sum(static each => each.Entities) is > 0 and var entities
+        ? $"{entities} of its entities were put back, and what they send to others waits. {HowToRelease}"
+        : null;
+
+    private bool IsStopped(QueueStatus queue) => queue.IsPaused
+        || (HasOpenPutBack && (queue.Name != OwedQueues.Timers || Waiting is { Frozen: > 0 }))
+        || (queue.Name == OwedQueues.Messages && ImportMarks.HoldMessages(Paused));
 
     private string? Pauses(string[] names) => Paused.ByDefault switch
     {
         false when names is [] => null,
         false => $"Delivery to {Few(names)} is paused. 'actorphysics outbox resume NAME' lets it go on.",
         true => $"It is held: its timers, calls and effects are paused{(names is [] ? "" : $", except {Few(names)}")}. "
-            + "'actorphysics outbox resume --all' lets them go on. After a restore, first compare them with the receivers' records.",
+            + "'actorphysics outbox resume --all' ends the pause.",
     };
 
-    /// <summary>A pause of all queues has a notice of its own, with the same remedy.</summary>
-    private string? Releases(string[] destinations) => !Paused.ByDefault && FindHeld(destinations) is [_, ..] held
+    private string? Releases(string[] destinations) => FindHeld(destinations) is [_, ..] held
         ? $"Delivery to {Few(held)} is held after a restore or a forced recovery, because the lost history may have "
-            + "made these calls. Compare 'actorphysics outbox' with the receivers' records, and then run "
-            + "'actorphysics outbox resume --all'."
+            + $"made these calls. {HowToRelease}"
         : null;
 
     private string? UnknownDestinations(string[] known)

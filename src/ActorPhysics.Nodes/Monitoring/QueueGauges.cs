@@ -22,7 +22,8 @@ internal sealed record QueueGauges(ImmutableArray<QueueStatus> Led, bool IsAnyHe
         ImmutableArray<QueueStatus> queues = QueueStatus.Sum(backlogs.SelectMany(backlog => backlog.All).Concat(known));
         return new QueueGauges(
             [.. queues.OrderByDescending(queue => queue.Pending + queue.Dead).Take(MaxQueues)],
-            backlogs.Any(backlog => backlog.Paused.ByDefault || backlog.FindHeld(node.Destinations) is not []),
+            backlogs.Any(backlog => backlog.Paused.ByDefault || backlog.HasOpenPutBack
+                || backlog.FindHeld(node.Destinations) is not []),
             node.Clock.WallTime);
     }
 

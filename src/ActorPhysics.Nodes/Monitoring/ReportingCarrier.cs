@@ -14,7 +14,7 @@ internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failu
         {
             result = TimeLimits.Explain(delivery, result, policies.Of(delivery.Effect.Destination));
             string caller = delivery is { Request: not null, Effect.Owner: { } owner } ? $" from {Encoding.UTF8.GetString(owner.Bytes)}" : "";
-            string detail = $"attempt {delivery.Attempt} at {delivery.IdempotencyKey}{caller}: {result.ReasonForLog}";
+            string detail = $"attempt {delivery.Attempt} at {delivery.Effect.Id}{caller}: {result.ReasonForLog}";
             failures.Report($"Delivery to '{delivery.Effect.Destination}'", KindOf(result), detail, result.Fault);
         }
 

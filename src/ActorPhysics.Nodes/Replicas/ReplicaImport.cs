@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Nodes.Replicas.ControlPlane;
 using ActorPhysics.Nodes.Replicas.Founding;
@@ -23,6 +24,9 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
 
     /// <summary>Whether the group starts with all its queues paused.</summary>
     public bool IsHeld { get; init; }
+
+    /// <summary>The time of the backup.</summary>
+    public LogTime? TakenAt { get; init; }
 
     /// <summary>Whether the journal is empty, or holds only the start of an import that a crash interrupted.</summary>
     public static bool IsDue(IJournal journal, JournalStreamId stream, out JournalEnd replay)
@@ -96,7 +100,7 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
     private void Write(ReplicatedState state, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
     {
         Fit(state);
-        state.BeginRestored(generation, former);
+        state.BeginRestored(generation, former, TakenAt);
         string inputs = $"{founding.Incarnation} {FoundingText.Of(founding)}";
         if (state.Queues.CanHaveEffects)
         {

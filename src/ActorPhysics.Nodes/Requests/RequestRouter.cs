@@ -9,6 +9,7 @@ using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Nodes.Replicas.ControlPlane;
 using ActorPhysics.Nodes.Replicas.Levels;
+using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Nodes.Replicas.Requests;
 using ActorPhysics.Nodes.Replicas.StateMachines;
@@ -21,6 +22,7 @@ using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
 
 namespace ActorPhysics.Nodes.Requests;
 
@@ -365,7 +367,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public static RequestRefusal? AnswerOutbox(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token)
     {
         ReplicaActor replica = group.Actor!;
-        if (!OutboxCodec.TryDecodeQuery(request.Operation, out int limit, out string owner))
+        if (!OutboxCodec.TryDecodeQuery(request.Operation, out int limit, out string owner, out ByteString? waitingFrom))
         {
             return Offer(group, requester, request, token);
         }
@@ -380,7 +382,12 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return refusal;
         }
 
-        page = page with { Paused = group.Node.Policies.InForce(page.Paused) };
+        if (WaitingEffects.Read(group.Node, replica, waitingFrom) is not { } waiting)
+        {
+            return new RequestRefusal(ResponseOutcome.Unavailable, "the replica cannot read its store");
+        }
+
+        page = page with { Paused = group.Node.Policies.InForce(page.Paused), Waiting = waiting };
         if (replica is { KeepsState: true, Engine.State.Queues.AreStored: true } && page.PendingCount > 0)
         {
             page = page with { Running = [.. replica.ReadState(_ => group.Node.Entities?.CallsOf(replica).ListRunning(owner, limit)) ?? []] };

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Wire.Outbox;
@@ -50,16 +51,29 @@ internal static class OutboxCodec
 
     public static byte[] EncodeQuery(int most) => EncodeQuery(most, owner: "");
 
-    public static bool TryDecodeQuery(ReadOnlySpan<byte> operation, out int most) => TryDecodeQuery(operation, out most, out _);
+    public static bool TryDecodeQuery(ReadOnlySpan<byte> operation, out int most) =>
+        TryDecodeQuery(operation, out most, out _, out _);
 
     /// <param name="owner">The key of the entity whose running calls are wanted; empty for all.</param>
-    internal static byte[] EncodeQuery(int most, string owner) => new Protos.OutboxQuery { Most = (uint)most, Owner = owner }.ToByteArray();
+    /// <param name="waitingFrom">Null unless the items that wait for a release are wanted.</param>
+    internal static byte[] EncodeQuery(int most, string owner, ByteString? waitingFrom = null)
+    {
+        var query = new Protos.OutboxQuery { Most = (uint)most, Owner = owner };
+        if (waitingFrom is not null)
+        {
+            query.WaitingFrom = waitingFrom;
+        }
 
-    internal static bool TryDecodeQuery(ReadOnlySpan<byte> operation, out int most, out string owner)
+        return query.ToByteArray();
+    }
+
+    internal static bool TryDecodeQuery(
+        ReadOnlySpan<byte> operation, out int most, out string owner, out ByteString? waitingFrom)
     {
         bool isQuery = GeneratedMessages.TryParse(Protos.OutboxQuery.Parser, operation, out Protos.OutboxQuery? message);
         most = (int)Math.Min(message?.Most ?? 0, OutboxPage.MostEffects);
         owner = message?.Owner ?? "";
+        waitingFrom = message is { HasWaitingFrom: true } ? message.WaitingFrom : null;
         return isQuery;
     }
 }
@@ -86,6 +100,9 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
 
     /// <summary>The group's machine cannot emit effects, so there is nothing to pause.</summary>
     internal bool HasNoEffects { get; init; }
+
+    /// <summary>The rewinds that are not released. Null from a node of release 0.6.0.</summary>
+    internal WaitingPage? Waiting { get; init; }
 
     /// <summary>Payloads are left out: they may be large, and are nobody's business who only asks what is late.</summary>
     public static OutboxPage Of(OutboxState outbox, int most)
@@ -114,6 +131,7 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
         var message = new Protos.OutboxPage { Pending = (ulong)PendingCount, Dead = (ulong)DeadCount, HasNoEffects = HasNoEffects };
         message.Paused = OutboxMapping.ToMessage(Paused);
         message.Hold = OutboxMapping.HoldOf(Paused);
+        message.Waiting = Waiting;
         message.Queues.Add(Queues.Select(OutboxMapping.ToMessage));
         message.PendingEffects.Add(Pending.Select(OutboxMapping.ToMessage));
         message.Running.Add(Running.Select(call => call.ToMessage()));
@@ -143,6 +161,7 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
             Paused = paused,
             Running = [.. message.Running.Select(ListedAttempt.FromMessage)],
             HasNoEffects = message.HasNoEffects,
+            Waiting = message.Waiting,
         };
         return true;
     }

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using ChangeDead = ActorPhysics.Wire.Protos.OutboxControl.Types.ChangeDead;
 
@@ -40,11 +41,17 @@ internal static class OutboxControlCodec
         return new Protos.OutboxControl { ChangeDead = message }.ToByteArray();
     }
 
+    public static byte[] Encode(ReleaseRewinds order) => new Protos.OutboxControl { Release = order }.ToByteArray();
+
+    public static byte[] Encode(DecideWaiting order) => new Protos.OutboxControl { Decide = order }.ToByteArray();
+
     public static OutboxControl? Decode(ReadOnlySpan<byte> payload) =>
         !GeneratedMessages.TryParse(Protos.OutboxControl.Parser, payload, out Protos.OutboxControl? message) ? null : message switch
         {
             { SetPaused: { } pause } => new SetPaused(pause.HasQueue ? pause.Queue : null, pause.Paused),
             { ChangeDead: { } change } when Enum.IsDefined(change.Action) => FromMessage(change),
+            { Release: { Queue.Length: <= SetPaused.MaxNameLength } release } => new ReleaseControl(release),
+            { Decide: { Items.Count: <= DecisionControl.MaxItems } decision } => new DecisionControl(decision),
             _ => null,
         };
 

@@ -64,14 +64,14 @@ internal static class OutboxMapping
         paused.HasPauses ? new() { ByDefault = paused.ByDefault, Exceptions = { paused.Exceptions } } : null;
 
     public static Protos.RewindHold? HoldOf(PausedQueues paused) =>
-        paused.Released is { } released ? new() { Released = { released } } : null;
+        paused.Released is { } released ? new() { Released = { released }, LostFromMs = paused.LostFrom.UnixMilliseconds } : null;
 
     public static PausedQueues FromMessage(Protos.PausedQueues? message, Protos.RewindHold? hold)
     {
         PausedQueues paused = message is null
             ? PausedQueues.None
             : new PausedQueues(message.ByDefault, PausedQueues.None.Exceptions.Union(message.Exceptions));
-        return hold is null ? paused : paused.Rewound().Releasing(hold.Released);
+        return hold is null ? paused : paused.Rewound(new LogTime(hold.LostFromMs)).Releasing(hold.Released);
     }
 
     public static Protos.QueueStatus ToMessage(QueueStatus queue)

@@ -8,7 +8,6 @@ using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.Collections;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Receipts;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Scheduling;

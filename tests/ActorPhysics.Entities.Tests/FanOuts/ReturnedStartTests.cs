@@ -2,8 +2,8 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Tests.FanOuts;

@@ -1,6 +1,6 @@
 using ActorPhysics.Entities.Server.Machine;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;

@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

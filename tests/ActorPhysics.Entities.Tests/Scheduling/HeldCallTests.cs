@@ -2,6 +2,7 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 

@@ -11,6 +11,7 @@ using ActorPhysics.Entities.Server.Machine.Receipts;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Machine.Timers;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Tests.FanOuts;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;

@@ -4,6 +4,7 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;

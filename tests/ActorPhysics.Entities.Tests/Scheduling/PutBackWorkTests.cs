@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Machine.Timers;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -7,6 +7,7 @@ using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;

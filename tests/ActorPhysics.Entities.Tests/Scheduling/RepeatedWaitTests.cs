@@ -4,6 +4,7 @@ using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -1,8 +1,8 @@
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.HourlyLoan;
 

@@ -1,5 +1,5 @@
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.StepRequests;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 

@@ -1,6 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.Formats;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.Clocks;

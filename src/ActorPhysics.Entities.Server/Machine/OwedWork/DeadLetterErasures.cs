@@ -1,19 +1,24 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Server.Machine.OwedWork;
 
-/// <summary>Takes the data out of the dead letters of erased entities. They are ordered by their ids, so erasures share a pass through all.</summary>
+/// <summary>
+/// Takes the data out of the dead letters of erased entities, and removes those that a put-back has undone. Letters are
+/// ordered by their ids, so all of that shares one pass.
+/// </summary>
 internal static class DeadLetterErasures
 {
     // These decide replicated state, so they cannot change.
     private const int RowsPerStep = 256;
     private const int BytesPerStep = 1024 * 1024;
 
-    public static void OnErased(EntityTables tables, int machineVersion)
+    public static void RequirePass(EntityTables tables, int machineVersion)
     {
         if (tables.Catalog.DeadLetterPass is not null)
         {
@@ -51,7 +56,14 @@ internal static class DeadLetterErasures
             BeginPass(tables, served: pass.Through);
         }
 
-        foreach ((byte[] key, DeadRow dead) in page.Where(each => each.Dead.Item.AfterErasure == 0 && IsOfErased(tables, each.Key, each.Dead)))
+        ILookup<bool, (byte[] Key, DeadRow Dead)> isUndone =
+            page.ToLookup(each => Replacements.IsUndone(tables, EntityKeys.EntityOf(each.Key), each.Dead.Item));
+        foreach ((byte[] key, _) in isUndone[true])
+        {
+            DeadLetters.Remove(tables, key);
+        }
+
+        foreach ((byte[] key, DeadRow dead) in isUndone[false].Where(each => each.Dead.Item.AfterErasure == 0 && IsOfErased(tables, each.Key, each.Dead)))
         {
             if (dead.Item.Queue is OwedQueues.Timers or OwedQueues.Periods)
             {
@@ -88,6 +100,7 @@ internal static class DeadLetterErasures
         var item = new OwedItem(dead.Item)
         {
             LimitKey = "",
+            OwnKey = "",
             Call = new EntityCall { Key = dead.Item.Call.Key, Message = new Message { Name = dead.Item.Call.Message.Name } },
             Name = "",
             AfterErasure = ErasedAnswers.Unanswered,

@@ -1,8 +1,8 @@
 using System.IO.Hashing;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Steps;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,10 +1,9 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.Limits;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.OwedWork;
@@ -31,8 +30,8 @@ internal sealed class Lanes(EntityTables tables)
     /// <summary>About what an item takes in the store, judged by the recent ones. It decides no state.</summary>
     public int BytesPerItem { get; private set; } = 256;
 
-    /// <summary>When an operator last let held work go. It decides no state.</summary>
-    public LogTime FreedAt { get; set; }
+    /// <summary>How often a put-back or one of its queues was released. It decides no state.</summary>
+    public long Releases { get; private set; }
 
     public LaneRow? Find(ReadOnlySpan<byte> lane) => tables.Find(lane, LaneRow.Parser);
 
@@ -48,6 +47,13 @@ internal sealed class Lanes(EntityTables tables)
         _parkedChanges.Clear();
     }
 
+    /// <summary>Has the leader look at the held lanes again.</summary>
+    public void NoteRelease()
+    {
+        Revision++;
+        Releases++;
+    }
+
     /// <summary>Queues an item behind the others of its lane.</summary>
     /// <param name="sender">The row of an entity that can open many lanes in the queue. Its items then take turns with those of others.</param>
     public void Add(in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, EntityRow? sender = null)
@@ -56,6 +62,7 @@ internal sealed class Lanes(EntityTables tables)
         item.Number = tables.Tick(context.Time);
         item.Turn = sender is null ? 0 : NextTurn(sender, queue);
         item.IsAtMostOnce = tables.Catalog.AtMostOnce?.Names.Contains(item.Queue) == true;
+        RewindsFeature.NoteQueued(tables, context, entity, item);
         PutBacksFeature.RenewReceipt(tables, entity, item);
         KeptRepeatsFeature.NoteQueued(tables, context, entity, item);
         tables.Queues.Count(item, 1);

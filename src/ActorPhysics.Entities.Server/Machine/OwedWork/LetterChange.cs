@@ -3,10 +3,10 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -141,6 +141,7 @@ internal sealed class LetterChange(
 
     private bool CanBeRequeued(ReadOnlySpan<byte> key, DeadRow dead) =>
         !dead.IsAnswered && dead.Item.Periods is not { Cause.IsEmpty: true }
+        && !Replacements.IsUndone(tables, EntityKeys.EntityOf(key), dead.Item)
         && (dead.Item.OutlastsErasure || !DeadLetterErasures.IsOfErased(tables, key, dead));
 
     /// <summary>Nothing else would move the fan-out on, so a drop sends this message again. It does nothing if the fan-out has ended.</summary>
@@ -175,6 +176,7 @@ internal sealed class LetterChange(
             Id = former.Id,
             Queue = former.Queue,
             LimitKey = former.LimitKey,
+            OwnKey = former.OwnKey,
             Call = former.Call,
             HeadStartMs = endsDoubt ? HeadStart.WithoutDoubt(headStart) | putBackMark : headStart,
             FirstRun = former.FirstRun,

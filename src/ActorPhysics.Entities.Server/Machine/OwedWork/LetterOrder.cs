@@ -4,8 +4,8 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Steps;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.OwedWork;

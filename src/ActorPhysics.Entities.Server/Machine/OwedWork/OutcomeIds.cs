@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
-using ActorPhysics.Entities.Server.Machine.StepRequests;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -4,8 +4,8 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -20,7 +20,7 @@ internal static class OwedListing
     private const int MaxShownRequestBytes = 512;
 
     private static readonly LaneState[] ListedStates =
-        [LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Admitted, LaneState.Ready, LaneState.Parked];
+        [LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Admitted, LaneState.Ready, LaneState.Parked, LaneState.Held];
 
     /// <summary>The payload is left out.</summary>
     public static OutboundEffect ToEffect(ReadOnlySpan<byte> entity, OwedItem item)

@@ -1,7 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
 using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.OwedWork;
@@ -21,7 +21,7 @@ internal sealed class OwedWorkFeature : Feature
         Staying(EntityTable.NamedCalls, Remains.RowsWithoutData),
         Staying(EntityTable.Deadlines, Remains.RowsWithoutData).ByTime(),
         Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = OwedKeys.RankedBytesOf },
-        Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.DataUntilDelivered) with
+        Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.DataUntilDelivered).Rewound() with
         {
             EntityAt = static _ => 1 + EffectIds.Bytes,
             IsCounted = true,
@@ -34,7 +34,7 @@ internal sealed class OwedWorkFeature : Feature
         if (write.Context.MachineVersion >= EntityVersions.Release05)
         {
             rest.NextOwed = ErasedWork.StartOf(write.Entity);
-            DeadLetterErasures.OnErased(write.Tables, write.Context.MachineVersion);
+            DeadLetterErasures.RequirePass(write.Tables, write.Context.MachineVersion);
         }
     }
 
@@ -110,5 +110,6 @@ internal sealed class OwedWorkFeature : Feature
         DeadLetterErasures.Step(tables, context.MachineVersion);
     }
 
-    private static Table Staying(EntityTable id, Remains remains) => Table.BesideState(id, afterDeletion: remains, afterErasure: remains);
+    private static Table Staying(EntityTable id, Remains remains) =>
+        Table.BesideState(id, afterDeletion: remains, afterErasure: remains).Rewound();
 }

@@ -2,12 +2,11 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.Erasures;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.Progress;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Machine.Timers;
-using ActorPhysics.Entities.Server.Upgrade;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -71,6 +70,7 @@ internal static class Sends
             Deadline = send.Deadline,
             IsUnordered = send.IsUnordered,
             LimitKey = send.LimitKey,
+            OwnKey = send.OwnKey,
             HeadStartMs = headStartMs,
             FirstRun = firstRun,
             AfterErasure = send.AfterErasure,
@@ -91,11 +91,11 @@ internal static class Sends
     /// <summary>How a call ends that gets no further attempt.</summary>
     public static Settlement SettlementOf(OwedItem call, Ending ending, bool mayHaveHappened)
     {
-        string reason = ending == Ending.Cancelled ? "The call was cancelled" : "The deadline of the call has passed";
+        string reason = CauseOf(ending);
         reason += mayHaveHappened ? ", and an attempt may have been carried out." : " before any attempt.";
         if (call.Call.AnswerToken == 0)
         {
-            SettlementKind kind = ending == Ending.Cancelled ? SettlementKind.Done : SettlementKind.Dead;
+            SettlementKind kind = ending is Ending.Cancelled or Ending.Dropped ? SettlementKind.Done : SettlementKind.Dead;
             return new Settlement { Kind = kind, Attempts = call.Attempts, Reason = DeadLetters.Describe(call, reason) };
         }
 
@@ -103,6 +103,14 @@ internal static class Sends
         answer.IsCancelled = ending == Ending.Cancelled;
         return new Settlement { Answer = answer };
     }
+
+    /// <summary>The texts are replicated state, so they cannot change.</summary>
+    public static string CauseOf(Ending ending) => ending switch
+    {
+        Ending.Cancelled => "The call was cancelled",
+        Ending.Dropped => "An operator has dropped the call after a restore or put-back",
+        _ => "The deadline of the call has passed",
+    };
 
     /// <summary>Does what follows from the end of a message or call that has left its lane.</summary>
     /// <param name="isDropped">An operator has dropped it, so it was not delivered and must not be sent again.</param>
@@ -225,7 +233,7 @@ internal static class Sends
         if (follower is not null)
         {
             tables.Lanes.RemoveFollower(key, follower);
-            bool mayHaveHappened = follower.IsInherited || follower.FirstRun is not null || ShardHeadStarts.Of(tables, follower, context.Time) > 0;
+            bool mayHaveHappened = follower.IsInherited || RewindsFeature.MayRepeat(tables, follower, context.Time);
             Settlement end = LoggedAttempts.TakeBestEnd(follower, SettlementOf(follower, ending, mayHaveHappened));
             Conclude(tables, context, EntityKeys.EntityOf(key), follower, end);
             return;

@@ -89,7 +89,7 @@ internal static class SettleCommand
 
             // A long wait then leaves only the head in doubt.
             lane.Run = end.IsUnattempted ? null : lane.Run;
-            tables.Lanes.Retry(key, lane, end.RetryAt);
+            PutOff(tables, context, key, lane, end);
             return;
         }
 
@@ -118,5 +118,26 @@ internal static class SettleCommand
         {
             TimerFirings.Conclude(tables, context, EntityKeys.EntityOf(key), item, end);
         }
+    }
+
+    /// <summary>Has a lane wait for its next attempt, or for the release of a rewind.</summary>
+    private static void PutOff(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement retry)
+    {
+        lane.Fence = retry.Fence == 0 ? lane.Fence : retry.Fence;
+        lane.Leaves = retry.Leaves == 0 ? lane.Leaves : retry.Leaves;
+        if (retry.Holds)
+        {
+            lane.Run = null;
+            tables.Lanes.Move(key, lane, LaneState.Held, lane.Head.Number);
+            return;
+        }
+
+        if (lane.State == LaneState.Held)
+        {
+            // The wait may have outlasted the receiver's receipts, and is no delay that the health should report.
+            lane.Head.SentAt = context.Time.UnixMilliseconds;
+        }
+
+        tables.Lanes.Retry(key, lane, retry.RetryAt);
     }
 }

@@ -1,11 +1,11 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.OwedWork;
 
-/// <summary>Lets an operator pause, resume or retry what one entity owes, and confirm its state. See docs/design/processes.md.</summary>
+/// <summary>Lets an operator pause, resume or retry what one entity owes. See docs/design/processes.md.</summary>
 internal sealed class SteeringFeature : Feature
 {
     // It decides replicated state, so it cannot change. Further lanes are attempted when their own pauses end.
@@ -49,7 +49,7 @@ internal sealed class SteeringFeature : Feature
         }
     }
 
-    private static void RetryNow(EntityTables tables, ReadOnlySpan<byte> entity)
+    public static void RetryNow(EntityTables tables, ReadOnlySpan<byte> entity)
     {
         byte[] prefix = EntityKeys.Owned(EntityTable.Lanes, entity, []);
         List<byte[]> keys = [];

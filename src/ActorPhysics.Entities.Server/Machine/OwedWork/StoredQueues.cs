@@ -1,10 +1,12 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.Limits;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Upgrade;
 using ActorPhysics.Nodes.Replicas.Capacity;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.OwedWork;
@@ -40,6 +42,14 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
             : null;
 
     public void Settle(in ApplyContext context, Settlements settlements) => SettleCommand.Apply(machine.Tables, context, settlements);
+
+    public void Release(ReleaseControl release)
+    {
+        OpenPutBacks.Release(machine.Tables, release);
+        machine.Tables.Save();
+    }
+
+    public int Decide(in ApplyContext context, DecideWaiting order) => WaitingWork.Decide(machine.Tables, context, order);
 
     public void Adopt(in ApplyContext context, OutboxState outbox) => OutboxAdoption.Adopt(machine.Tables, context, outbox);
 

@@ -1,7 +1,8 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -61,6 +62,12 @@ internal static class ReceiptTable
         return hasExpiredInTest ? null : receipt;
     }
 
+    public static bool HasAny(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        byte[] prefix = EntityKeys.Owned(EntityTable.Receipts, entity, []);
+        return tables.Store.Scan(prefix, KeyBounds.After(prefix)).MoveNext();
+    }
+
     /// <param name="row">With the state from before the request.</param>
     public static void Record(
         EntityTables tables,
@@ -103,7 +110,7 @@ internal static class ReceiptTable
                     ? 2 * keyLifetime
                     : keyLifetime;
                 ulong expiry = Math.Max(origin.SentAt, now.UnixMilliseconds) + lifetime + 1;
-                tables.Sweeps.Add(EntityKeys.Timed(EntityTable.Sweeps, expiry, entity, origin.Receipt.Span));
+                AddSweep(tables, entity, origin.Receipt.Span, expiry);
                 TransactionResults.NoteStored(tables, context, entity, reply, expiry);
             }
         }
@@ -125,6 +132,16 @@ internal static class ReceiptTable
     /// </summary>
     public static void RuleOut(in EntityWrite write, OwedItem own, CallReply reply) =>
         Record(write.Tables, write.Entity, write.Row, new Origin { Receipt = EffectIds.ReceiptOf(own) }, reply, write.Context, ReceiptKind.Kept);
+
+    /// <summary>A put-back leaves the sweeps of the receipts that it removes, so the same one may be there.</summary>
+    public static void AddSweep(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> receipt, ulong expiry)
+    {
+        byte[] sweep = EntityKeys.Timed(EntityTable.Sweeps, expiry, entity, receipt);
+        if (!tables.Catalog.HasMembers || !tables.Store.TryGet(sweep, out _))
+        {
+            tables.Sweeps.Add(sweep);
+        }
+    }
 
     /// <summary>Stores an entity's row without the replies that nobody can ask for any more.</summary>
     public static void SaveRow(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row)
@@ -176,7 +193,10 @@ internal static class ReceiptTable
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(expired);
             if (EntityKeys.NameOf(expired) is { IsEmpty: false } receipt)
             {
-                tables.Store.Delete(EntityKeys.Owned(EntityTable.Receipts, entity, receipt));
+                if (!Members.IsStaleSweep(tables, expired))
+                {
+                    tables.Store.Delete(EntityKeys.Owned(EntityTable.Receipts, entity, receipt));
+                }
                 // The files keep a transaction's result, and a later erasure finds no link to it.
                 tables.Removals += EntityEnvelope.IsInternal(entity) ? 1 : 0;
                 continue;
@@ -209,6 +229,6 @@ internal enum ReceiptKind
     Expiring,
     Kept,
 
-    /// <summary>It is kept too, but a put-back of the child can undo it.</summary>
+    /// <summary>It is kept too. Release 0.6.0 notes more about it.</summary>
     OfStart,
 }

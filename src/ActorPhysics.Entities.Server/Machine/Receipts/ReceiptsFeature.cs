@@ -14,7 +14,7 @@ internal sealed class ReceiptsFeature : Feature
 
     public override Table[] Tables =>
     [
-        Table.BesideState(EntityTable.Receipts, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData),
+        Table.BesideState(EntityTable.Receipts, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData).Rewound(),
         Table.BesideState(EntityTable.Sweeps, afterDeletion: Remains.RowsWithoutData, afterErasure: Remains.RowsWithoutData).ByTime(),
     ];
 

@@ -44,6 +44,8 @@ internal sealed class StatesFeature : Feature
         if (before.IsEmpty != row.State.IsEmpty)
         {
             write.Tables.ChangeType(write.Entity).Entities += before.IsEmpty ? 1 : -1;
+            bool isCreated = before.IsEmpty && write.Context.MachineVersion >= EntityVersions.Release07;
+            row.CreatedAt = isCreated ? write.Context.Time.UnixMilliseconds : 0;
         }
 
         if ((write.Context.MachineVersion >= EntityVersions.Release04 || row.HasEdits) && before != row.State)

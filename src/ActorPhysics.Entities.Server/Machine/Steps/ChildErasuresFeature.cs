@@ -25,7 +25,8 @@ internal sealed class ChildErasuresFeature : Feature
     /// <summary>Takes the list out of the row, so that its items stay. Call before the outcome changes anything.</summary>
     public static void KeepChildren(in EntityWrite write, Outcome outcome)
     {
-        bool dropsCollections = outcome is { Deleted: true } or { Erases: true } or { PutBack.ReplacesCollections: true };
+        bool dropsCollections = outcome is { Deleted: true } or { Erases: true }
+            or { Replaces: not null } or { PutBack.ReplacesCollections: true };
         if (dropsCollections && write.Context.MachineVersion >= EntityVersions.Release07
             && write.Row.Collections.FirstOrDefault(static each => each.Name == StepItems.Children) is { } map)
         {

@@ -1,8 +1,9 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.Collections;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -46,21 +47,19 @@ internal static class HeldAnswers
         }
     }
 
+    /// <summary>The answers that have yet to be queued behind an item, for an export.</summary>
+    public static IEnumerable<OwedItem> ReadRest(EntityTables tables, ApplyContext context, OwedItem item)
+    {
+        IEnumerable<Item> items = ItemRows.ReadAll(tables, item.Call.Key, item.UnsentAnswers.Map)
+            .SkipWhile(each => EntityScan.KeyOrder.Compare(each.Key, item.UnsentAnswers.From) < 0);
+        return AnswersIn(items, context, item.Call.Key, item.AfterErasure, new OutcomeIds(context, cause: null));
+    }
+
     public static void SendPage(
         EntityTables tables, in ApplyContext context, ByteString entity, UnsentAnswers rest, uint afterErasure, OutcomeIds ids)
     {
         ItemPage page = ItemRows.Read(tables, entity.Span, new ReadItems { Collection = rest.Map.Id, From = rest.From, Limit = AnswersPerPage });
-        List<OwedItem> answers = [];
-        foreach (Item item in page.Items.Where(StepItems.IsHeldAnswer))
-        {
-            // An import may have damaged it.
-            if (StepItems.TryDecode(item.Value, Send.Parser) is { Message: { Name: not "", Answer: not null }, Cause.Length: EffectIds.Bytes } held)
-            {
-                var late = new Send { Entity = entity, Message = held.Message, Cause = held.Cause, AfterErasure = afterErasure };
-                late.NeedsEntity = afterErasure == 0 && context.MachineVersion >= EntityVersions.Release07;
-                answers.Add(Sends.ItemOf(context, entity, late, ids));
-            }
-        }
+        List<OwedItem> answers = AnswersIn(page.Items, context, entity, afterErasure, ids);
 
         if (page.HasMore && answers is [.., var last])
         {
@@ -75,5 +74,23 @@ internal static class HeldAnswers
         {
             tables.Lanes.Add(context, entity.Span, answer);
         }
+    }
+
+    private static List<OwedItem> AnswersIn(
+        IEnumerable<Item> items, in ApplyContext context, ByteString entity, uint afterErasure, OutcomeIds ids)
+    {
+        List<OwedItem> answers = [];
+        foreach (Item item in items.Where(StepItems.IsHeldAnswer))
+        {
+            // An import may have damaged it.
+            if (StepItems.TryDecode(item.Value, Send.Parser) is { Message: { Name: not "", Answer: not null }, Cause.Length: EffectIds.Bytes } held)
+            {
+                var late = new Send { Entity = entity, Message = held.Message, Cause = held.Cause, AfterErasure = afterErasure };
+                late.NeedsEntity = afterErasure == 0 && context.MachineVersion >= EntityVersions.Release07;
+                answers.Add(Sends.ItemOf(context, entity, late, ids));
+            }
+        }
+
+        return answers;
     }
 }

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Timers;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -18,7 +19,8 @@ internal sealed class StepsFeature : Feature
     // It decides replicated state, so it cannot change. A further answer counts from when it is handled.
     private const int MaxAnswers = 1024;
 
-    public override Table[] Tables => [Table.BesideState(EntityTable.StepAnswers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing)];
+    public override Table[] Tables =>
+        [Table.BesideState(EntityTable.StepAnswers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).Rewound()];
 
     public static bool IsAnswer(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.Message: { StepTag: not 0, Answer: not null } };
 
@@ -39,10 +41,10 @@ internal sealed class StepsFeature : Feature
             ends.Answers.Insert(0, new StepAnswer { Tag = head.Call.Message.StepTag, Time = head.Since });
         }
 
-        if (TimerRows.Find(tables, entity.Span, StepItems.DelayTimer) is { } delay)
+        if (TimerRows.Find(tables, entity.Span, StepItems.DelayTimer) is { } delay
+            && !StepTimeouts.IsRewound(tables, entity.Span, delay))
         {
             ends.DelayDue = delay.Due;
-            ends.IsDelayNew = delay.Token > tables.Catalog.RestoredClock && delay.FirstRun is null;
         }
 
         if (TimerRows.Find(tables, entity.Span, StepItems.CheckTimer) is { } check)
@@ -125,5 +127,5 @@ internal sealed class StepsFeature : Feature
 
     private static WaitEnds Find(EntityTables tables, ReadOnlySpan<byte> entity) => tables.Find(KeyOf(entity), WaitEnds.Parser) ?? new WaitEnds();
 
-    private static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.StepAnswers, .. entity];
+    public static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.StepAnswers, .. entity];
 }

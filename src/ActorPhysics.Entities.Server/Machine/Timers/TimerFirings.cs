@@ -2,9 +2,8 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.Clocks;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.Timers;
@@ -61,6 +60,13 @@ internal static class TimerFirings
 
         if (end.Kind == SettlementKind.Early)
         {
+            if (end.NextDue != 0 && context.MachineVersion >= EntityVersions.Release07)
+            {
+                timer.Due = end.NextDue;
+                timer.SetAt = context.Time.UnixMilliseconds;
+                timer.IsRewound = end.Holds;
+            }
+
             TimerRows.Replace(tables, entity, timer, context.Time);
         }
         else if (firing.Ending == Ending.Reschedule && end.Kind == SettlementKind.Done)

@@ -3,7 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -1,10 +1,8 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.Clocks;
-using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
-using ActorPhysics.Entities.Server.Machine.PutBacks;
+using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.Timers;
@@ -75,49 +73,26 @@ internal sealed class TimersFeature : Feature
             PeriodRecords.NoteSkippedRuns(write, runs);
         }
 
-        bool keepsPeriods = outcome.Timers.Count > 0 && SkippedPeriods.OutlastCancellation(write);
-        string? renewed = keepsPeriods ? SkippedPeriods.RenewedBy(outcome) : null;
-
-        // A handler may set a timer's successor before it cancels that timer.
-        for (int i = 0; keepsPeriods && i < outcome.Timers.Count; i++)
-        {
-            if (outcome.Timers[i] is { Message: null, Name: var name } && name != renewed)
-            {
-                SkippedPeriods.NoteCancellation(write, outcome, name, ids);
-            }
-        }
-
+        RepeatedTimers.NoteCancellations(write, outcome, ids);
         for (int i = 0; i < outcome.Timers.Count; i++)
         {
             TimerRow timer = outcome.Timers[i];
-            if (keepsPeriods && timer.Message is null && timer.Name != renewed)
-            {
-                SkippedPeriods.NoteCancellation(write, outcome, timer.Name, ids);
-            }
-
-            if (ids is not null && timer.Message is not null)
+            bool getsCause = ids is not null && timer.Message is not null;
+            if (getsCause)
             {
                 ClockRepair.UseLogTime(timer, write.Context.Time);
-                if (write.Context.MachineVersion >= EntityVersions.Release06)
-                {
-                    timer.Skipped = SkippedPeriods.OfSetting(write, outcome, timer, ids);
-                    timer.IsOfClient = ids.IsOfClient;
-                }
-
-                timer.Cause = timer.KeepsCause && TimerRows.Find(write.Tables, write.Entity, timer.Name) is { } former
-                    ? EffectIds.CauseOf(write.Entity, former)
-                    : ids.Next(EffectIds.LabelOfTimer(timer.Name), timer.Cause);
-                timer.KeepsCause = false;
-                timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
-                ulong headStart = HeadStart.Combine(ids.HeadStartMs, timer.HeadStartMs);
-                ShardHeadStarts.ExpectMarks(write.Tables, headStart, write.Context.MachineVersion);
-                timer.HeadStartMs = HeadStart.After(headStart, timer, write.Context.Time, write.Context.MachineVersion);
             }
 
-            // A calendar timer has its due time in its id, so it repeats nothing.
-            ulong delayMs = new LogTime(timer.Due).MillisecondsSince(write.Context.Time);
-            timer.FirstRun = timer.Schedule is null ? FirstRuns.After(ids?.FirstRun, delayMs) : null;
-            ArrivingTimers.Drop(write, timer.Name);
+            RepeatedTimers.Mark(write, outcome, timer, ids);
+            if (getsCause)
+            {
+                timer.Cause = timer.KeepsCause && TimerRows.Find(write.Tables, write.Entity, timer.Name) is { } former
+                    ? EffectIds.CauseOf(write.Entity, former)
+                    : ids!.Next(EffectIds.LabelOfTimer(timer.Name), timer.Cause);
+                timer.KeepsCause = false;
+                timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
+            }
+
             TimerRows.Replace(write.Tables, write.Entity, timer, write.Context.Time);
         }
     }

@@ -116,6 +116,7 @@ internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDi
             SkippedSpaces = manifest.SkippedSpaces,
             MajoritySpaces = manifest.MajoritySpaces,
             IsHeld = source.IsHeld,
+            TakenAt = manifest.TakenAt,
         };
     }
 

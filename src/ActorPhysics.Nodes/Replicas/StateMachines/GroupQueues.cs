@@ -4,6 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Machines;
 using ActorPhysics.Nodes.Replicas.Capacity;
@@ -71,10 +72,10 @@ internal sealed class GroupQueues(StateContents state)
     }
 
     /// <summary>Pauses every queue of a restored group, until an operator resumes it.</summary>
-    public void Hold() => SetPauses(PausedQueues.All.Rewound());
+    public void Hold() => SetPauses(PausedQueues.All.WithHoldOf(state.Outbox.Paused));
 
     /// <summary>Holds every destination of a group whose lost history may have delivered what it owes.</summary>
-    public void HoldDestinations() => SetPauses(state.Outbox.Paused.Rewound());
+    public void HoldDestinations(LogTime lostFrom) => SetPauses(state.Outbox.Paused.Rewound(lostFrom));
 
     public CommandStatus Obey(in ApplyContext context, in CommandView command, AppliedBatch results)
     {
@@ -156,10 +157,17 @@ internal sealed class GroupQueues(StateContents state)
                 return CommandStatus.Refused;
             case SetPaused { Queue: null, IsPaused: true }
                 when ImportMarks.HoldMessages(state.Outbox.Paused) && _owing?.KeepsImportHoldAt(state.MachineVersion) == true:
-                SetPauses(ImportMarks.AllWithHold with { Released = state.Outbox.Paused.Released });
+                SetPauses(ImportMarks.AllWithHold.WithHoldOf(state.Outbox.Paused));
                 return CommandStatus.Applied;
             case SetPaused pause:
                 SetPauses(pause.ApplyTo(state.Outbox.Paused));
+                return CommandStatus.Applied;
+            case ReleaseControl release:
+                SetPauses(release.ApplyTo(state.Outbox.Paused));
+                Stored?.Release(release);
+                return CommandStatus.Applied;
+            case DecisionControl decision:
+                results.Results.Write(OutboxCodec.EncodeAnswer(Stored?.Decide(context, decision.Order) ?? 0));
                 return CommandStatus.Applied;
             case ChangeDeadLetters change:
                 results.Results.Write(OutboxControlCodec.EncodeAnswer(ChangeDead(change, context)));

@@ -1,7 +1,10 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Nodes.Replicas.StateMachines;
 
@@ -26,6 +29,10 @@ internal interface IOwingMachine
 
     /// <inheritdoc cref="ReadPending"/>
     IEnumerable<DeadEffect> ReadDead();
+
+    /// <summary>The put-backs that are not released, and a page of the items that wait.</summary>
+    /// <param name="from">Empty for the first page; null for no items.</param>
+    WaitingPage ReadWaiting(HoldRules rules, ByteString? from);
 
     /// <summary>Requeues or drops dead letters. It looks at a bounded number of them, unless the filter names ids.</summary>
     /// <param name="after">Null at first, then the <see cref="DeadLetterChange.ContinueAfter"/> of the call before.</param>

@@ -335,9 +335,10 @@ internal sealed class ReplicatedState
 
     /// <summary>Makes a state from a backup the first state of the restored group.</summary>
     /// <param name="former">The incarnation that applied its entries.</param>
-    internal void BeginRestored(ConfigEpoch generation, GroupIncarnation former)
+    /// <param name="takenAt">The time of the backup, if it is known.</param>
+    internal void BeginRestored(ConfigEpoch generation, GroupIncarnation former, LogTime? takenAt = null)
     {
-        BeginIncarnation(generation, former);
+        BeginIncarnation(generation, former, takenAt);
 
         // What has arrived of a handoff names the giver's former incarnation. The giver still has all of it.
         _contents.Keys?.DropIncoming();
@@ -350,11 +351,11 @@ internal sealed class ReplicatedState
     public void BeginAnew(ConfigEpoch generation) => _contents.Parts.Outbox.BeginAnew(generation);
 
     /// <summary>After a restore or a forced recovery. The former incarnation may have delivered the effects of prepared transactions, so they keep their keys.</summary>
-    internal void BeginIncarnation(ConfigEpoch generation, GroupIncarnation former)
+    internal void BeginIncarnation(ConfigEpoch generation, GroupIncarnation former, LogTime? lostFrom = null)
     {
         BeginAnew(generation);
         Rows?.BeginAnew(generation);
-        Queues.HoldDestinations();
+        Queues.HoldDestinations(lostFrom ?? Time);
         (Machine as IRestoreAware)?.OnRestored(MachineVersion);
         if (Transactions is { Prepared.Count: > 0 })
         {

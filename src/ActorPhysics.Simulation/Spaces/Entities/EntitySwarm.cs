@@ -41,12 +41,14 @@ internal static class EntitySwarm
         Entities = run => DrawWorkload(run, SeededRandom.For(plan.World.Seed, WorkloadPurpose)),
     };
 
-    internal static SpacePlan Draw(ulong seed, Func<SpaceRun, SeededRandom, EntityWorkload> workload)
+    /// <param name="stretch">By which the faults last longer.</param>
+    internal static SpacePlan Draw(ulong seed, Func<SpaceRun, SeededRandom, EntityWorkload> workload, int stretch = 1)
     {
         SeededRandom random = SeededRandom.For(seed, Purpose);
         var shape = new GroupShape(random.OneIn(4) ? 4 : 3);
         LineOptions options = DrawOptions(random);
-        TimeSpan start = options.ElectionTimeoutMaximum + TimeSpan.FromMilliseconds(500), phase = random.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(4));
+        TimeSpan start = options.ElectionTimeoutMaximum + TimeSpan.FromMilliseconds(500);
+        TimeSpan phase = stretch * random.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(4));
         var world = new SimulationPlan
         {
             Seed = seed,

@@ -15,7 +15,6 @@ using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Backups;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
-using ActorPhysics.Wire.Outbox;
 
 namespace ActorPhysics.Simulation.Spaces.Entities;
 
@@ -24,7 +23,6 @@ internal sealed class ProbeWorkload : EntityWorkload
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan OperatorPause = TimeSpan.FromSeconds(1);
-    private static readonly DeadLetterFilter Held = new() { Reason = "Held: " };
     private static readonly DeadLetterFilter Late = new() { Reason = "was deleted or has expired" };
 
     private readonly ProbeHistory _history;
@@ -388,10 +386,6 @@ internal sealed class ProbeWorkload : EntityWorkload
         return new Judgement([.. cluster.Evidence, .. judgement.Evidence, .. stalled, .. unreleased], judgement.Undecided);
     }
 
-    /// <summary>
-    /// The operator releases the destinations. A probe chooses at random, so a restore also puts some of its calls in
-    /// doubt. The operator forces those.
-    /// </summary>
     private async Task ReleaseHeldCallsAsync(EntityClient client, Task until)
     {
         ActorPhysicsClient connection = TestAccess.ConnectionOf(client);
@@ -399,24 +393,7 @@ internal sealed class ProbeWorkload : EntityWorkload
         {
             await DelayAsync(client, OperatorPause).ConfigureAwait(false);
             _callsBeforeRelease ??= _seen.ServiceCalls.Count;
-            await TryAsync(ReleaseAsync()).ConfigureAwait(false);
-        }
-
-        async Task ReleaseAsync()
-        {
-            foreach ((GroupId group, OutboxPage page) in await OutboxClient.ReadAllAsync(connection, most: 0).ConfigureAwait(false))
-            {
-                if (page.Paused.Released is not null)
-                {
-                    await new OutboxClient(connection, group).ResumeAsync(queue: null).ConfigureAwait(false);
-                }
-
-                if (page.DeadCount > 0)
-                {
-                    RequeueResult result = await new OutboxClient(connection, group).RequeueMatchingAsync(Held, force: true).ConfigureAwait(false);
-                    Tally.Add("HeldCallReleased", (int)result.Requeued);
-                }
-            }
+            await TryAsync(new RewindClient(connection).ReleaseAllAsync()).ConfigureAwait(false);
         }
     }
 

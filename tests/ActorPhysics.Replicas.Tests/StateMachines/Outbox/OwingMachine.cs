@@ -5,8 +5,11 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Replicas.Tests.StateMachines.Outbox;
 
@@ -55,6 +58,8 @@ internal sealed class OwingMachine : IReplicatedStateMachine, IOwingMachine
     public IEnumerable<OutboundEffect> ReadPending(string queue) => Pending.Where(effect => OwedQueues.Of(effect) == queue);
 
     public IEnumerable<DeadEffect> ReadDead() => Dead.Values;
+
+    public WaitingPage ReadWaiting(HoldRules rules, ByteString? from) => new();
 
     public DeadLetterChange ChangeDead(
         DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now, int machineVersion)

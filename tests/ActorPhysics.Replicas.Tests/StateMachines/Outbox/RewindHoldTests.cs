@@ -65,7 +65,7 @@ public sealed class RewindHoldTests
     [Fact]
     public void Keys_that_change_their_group_stay_held()
     {
-        PausedQueues held = PausedQueues.None.Rewound();
+        PausedQueues held = PausedQueues.None.Rewound(lostFrom: default);
         using var parcel = new MemoryStream();
         OutboxFormat.Write(held.Releasing(["cards"]), parcel);
         parcel.Position = 0;

@@ -25,6 +25,7 @@ internal sealed class OutboxPart : IStatePart
     {
         Emitted.NextId = NextId;
         Emitted.IsPaused = queue => State.Paused.Contains(queue);
+        Emitted.AwaitsRelease = queue => State.Paused.AwaitsRelease(queue);
     }
 
     public StatePartTag Tag => StatePartTag.Outbox;

@@ -1,0 +1,47 @@
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Server.Execution;
+
+/// <summary>Decides which calls a put-back keeps from an entity's handlers. See docs/design/rewinds.md.</summary>
+internal static class PutBackGate
+{
+    /// <summary>A frozen entity's receipts may be about to go, so this comes before them.</summary>
+    public static bool MustWait(EntityTables tables, EntityCall call) =>
+        Members.IsFrozen(tables, call.Key.Span) && call.Repair is not ({ Replaces: not null } or { IsDryRun: true });
+
+    /// <summary>
+    /// Whether the answer depends on the entity's not being of the sender's put-back. A deposed leader may only have
+    /// missed that, so it must not answer from its own store.
+    /// </summary>
+    public static bool NeedsFreshState(EntityTables tables, EntityCall call) =>
+        call.Queued is { PutBack: not 0 } queued && queued.PutBack != Members.PutBackOf(tables, call.Key.Span)
+        && (queued.StaysInside || ReceiptTable.Find(tables, call.Key.Span, call.Origin.Receipt.Span) is not null);
+
+    /// <summary>What a message without a receipt gets in place of being handled; null if it may be handled.</summary>
+    public static CallReply? FindReply(EntityTables tables, EntityCall call)
+    {
+        // The commit of an early answer finds out by itself whether its request is still pending.
+        if (call.Queued is not { } queued || call.Settles is { HasEarlyAnswer: true })
+        {
+            return null;
+        }
+
+        Replacement? own = Members.Find(tables, call.Key.Span)?.Replacement;
+        if (queued.PutBack == (own?.Id ?? 0))
+        {
+            return null;
+        }
+
+        if (queued.StaysInside)
+        {
+            return new CallReply { Kind = ReplyKind.Outside };
+        }
+
+        return own is not null && queued.Fence != own.Id && queued.Since < own.UndoneBefore
+            ? new CallReply { Kind = ReplyKind.Fenced, Fence = own.Id }
+            : null;
+    }
+}

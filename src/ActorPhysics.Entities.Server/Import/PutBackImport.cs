@@ -1,0 +1,168 @@
+using System.Collections.Concurrent;
+using ActorPhysics.Client;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Server.Import;
+
+/// <summary>
+/// Puts back the entities of a file from a backup. Invariant: none is replaced before all are frozen, and none is thawed
+/// before all are replaced. See docs/design/rewinds.md.
+/// </summary>
+/// <param name="newerPrefixes">The entities with these prefixes that the file lacks are replaced by nothing.</param>
+internal sealed class PutBackImport(
+    EntityRepairer repairer, ImportFile file, ByteString[] newerPrefixes, TextWriter output, TextWriter notes)
+{
+    private const int StepsAtOnce = 256;
+
+    // Clients may create entities for ever. Those of later rounds are outside the set.
+    private const int MaxRounds = 20;
+
+    private const string HowToEnd = "Its entities stay frozen. Run the import again, or give it up with 'actorphysics entities thaw'.";
+
+    private readonly FrozenEntities _frozen = new(repairer.Caller);
+    private readonly HashSet<ByteString> _inFile = [];
+    private readonly SortedSet<ByteString> _newer = new(EntityScan.KeyOrder);
+    private readonly List<ByteString> _members = [];
+    private ulong _asOf;
+
+    /// <summary>Returns whether every line was put back.</summary>
+    /// <exception cref="RequestException">The cluster did not answer, or refuses all repairs.</exception>
+    public async Task<bool> RunAsync(CancellationToken cancellation)
+    {
+        var trial = new EntityImport(repairer.AsDryRun(), repairer.IsDryRun ? output : TextWriter.Null, notes);
+        await TryAsync(trial, cancellation).ConfigureAwait(false);
+        HashSet<ByteString> erased = [.. trial.Erased];
+        if (trial.Bad > erased.Count)
+        {
+            return End($"0 put back, {trial.Bad} refused. Nothing was changed, because a put-back takes all its lines or none.", false);
+        }
+
+        if (repairer.IsDryRun)
+        {
+            return End(Summary("would be put back", trial.Changed, trial.Bad), trial.Bad == 0);
+        }
+
+        var replacing = new EntityImport(repairer.Replacing(_frozen), TextWriter.Null, notes);
+        try
+        {
+            // An earlier run may have frozen an entity that is now left out, so this one takes it over and thaws it.
+            await FreezeAsync([.. _inFile.Order(EntityScan.KeyOrder), .. _newer], erased, cancellation).ConfigureAwait(false);
+            IEnumerable<NumberedLine> lines = file.GoodLines.Where(each => !erased.Contains(each.Line.Key));
+            await replacing.ApplyAsync(LinesOfNewer().Concat(lines), file.Bytes, cancellation).ConfigureAwait(false);
+            if (replacing.Bad > replacing.Erased.Count)
+            {
+                return End($"{replacing.Bad} refused, so the put-back is not whole. {HowToEnd}", false);
+            }
+
+            await Concurrently.ForEachAsync(
+                _members, StepsAtOnce, key => FrozenEntities.ThawAsync(repairer.Caller, key, _frozen.Id, cancellation))
+                .ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is RequestException or OperationCanceledException)
+        {
+            await notes.WriteLineAsync($"The put-back has stopped. {HowToEnd}", CancellationToken.None).ConfigureAwait(false);
+            throw;
+        }
+
+        long refused = erased.Count + replacing.Bad;
+        string summary = Summary("put back", _members.Count - refused, refused);
+        return End(
+            $"{summary}{Environment.NewLine}What they send to others waits. Compare 'actorphysics waiting' with the receivers' "
+            + "records, and then run 'actorphysics waiting release --all'.",
+            refused == 0);
+    }
+
+    private bool End(string text, bool isWhole)
+    {
+        output.WriteLine(text);
+        return isWhole;
+    }
+
+    private string Summary(string done, long entities, long refused) =>
+        $"{entities} {done}{(_newer.Count == 0 ? "" : $" ({_newer.Count} of them newer, and so deleted)")}, {refused} refused";
+
+    private async Task TryAsync(EntityImport trial, CancellationToken cancellation)
+    {
+        foreach ((_, EntityLine line, _) in file.Read(trial.Refuse))
+        {
+            _inFile.Add(line.Key);
+            _asOf = line.AsOf;
+        }
+
+        foreach (EntityRow other in await FindOthersAsync(cancellation).ConfigureAwait(false))
+        {
+            if (other.Version != 0 && other.CreatedAt + (2 * ClockSkew.MaxMs) < _asOf)
+            {
+                trial.Refuse(0, $"{other.Key.ToStringUtf8()} is not in the file, and may be older than the backup. Export it too, "
+                    + "give --delete-newer a longer prefix, or delete it yourself.");
+            }
+
+            _newer.Add(other.Key);
+        }
+
+        if (trial.Bad == 0)
+        {
+            await trial.ApplyAsync(LinesOfNewer().Concat(file.GoodLines), file.Bytes, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private IEnumerable<NumberedLine> LinesOfNewer() => _newer.Select((key, place) =>
+    {
+        var line = new EntityLine(key, Version: 0, ByteString.Empty, Form: null)
+        {
+            Contents = EntityContents.None,
+            AsOf = _asOf,
+            IsOfNewerEntity = true,
+        };
+        return new NumberedLine(-1 - place, line, Position: 0);
+    });
+
+    private async Task<List<EntityRow>> FindOthersAsync(CancellationToken cancellation)
+    {
+        List<EntityRow> others = [];
+        foreach (ByteString prefix in newerPrefixes)
+        {
+            others.AddRange(await EntityOwners.ReadAsync(repairer.Caller, prefix, row => IsOther(row.Key), cancellation)
+                .ConfigureAwait(false));
+        }
+
+        return others;
+    }
+
+    private bool IsOther(ByteString key) => !_inFile.Contains(key) && !_newer.Contains(key)
+        && Array.Exists(newerPrefixes, prefix => key.Span.StartsWith(prefix.Span));
+
+    /// <summary>
+    /// A frozen entity's message may still create its receiver. It is pending until that exists, so the pending messages
+    /// and a later scan together find all newer entities.
+    /// </summary>
+    private async Task FreezeAsync(ByteString[] keys, HashSet<ByteString> erased, CancellationToken cancellation)
+    {
+        for (int round = 1; keys is not []; round++)
+        {
+            ConcurrentQueue<ByteString> receivers = [];
+            _members.AddRange(keys);
+            await Concurrently.ForEachAsync(keys, StepsAtOnce, async key =>
+            {
+                List<OwedItem> pending = await _frozen.FreezeAsync(key, cancellation).ConfigureAwait(false);
+                foreach (OwedItem item in erased.Contains(key) ? [] : pending)
+                {
+                    Report(RewindListing.Describe(key, item));
+                    receivers.Enqueue(item.Call.Key);
+                }
+            }).ConfigureAwait(false);
+
+            List<EntityRow> others = await FindOthersAsync(cancellation).ConfigureAwait(false);
+            IEnumerable<ByteString> found = others.Select(static row => row.Key).Union(receivers.Where(IsOther));
+            keys = round == MaxRounds ? [] : [.. found.Order(EntityScan.KeyOrder)];
+            _newer.UnionWith(keys);
+        }
+    }
+
+    /// <summary>The replacement drops this work, and some of it may have been carried out.</summary>
+    private void Report(WaitingItem item) => output.WriteLine(TerminalText.Escape($"was pending: {WaitingText.LineOf(item)}"));
+}
