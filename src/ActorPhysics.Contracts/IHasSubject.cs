@@ -2,7 +2,7 @@ namespace ActorPhysics.Entities;
 
 /// <summary>
 /// A request or message that says what it is about. Its idempotency key then follows from that, and not from its place among those that one handler
-/// sends. See docs/guide/entities-calls.md.
+/// sends. See docs/guide/entities-rewinds.md.
 /// </summary>
 public interface IHasSubject
 {

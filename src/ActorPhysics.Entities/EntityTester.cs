@@ -153,6 +153,7 @@ public sealed class EntityTester<TEntity, TState>
 
     private static CallOptions OptionsOf(Send call) => new()
     {
+        IdempotencyKey = call.OwnKey.Length > 0 ? call.OwnKey : null,
         Name = call.Name.Length > 0 ? call.Name : null,
         Deadline = call.Deadline == 0
             ? null

@@ -200,7 +200,7 @@ internal static class RecoverCommand
             ? $"Add others at once: actorphysics members {best.Group.Group.Value} add NODE"
             : "The config group adds others as soon as it has nodes for them";
         Console.WriteLine($"{best.NodeName} is the only member now, as {plan.Done!.Configuration.Members[0].Replica}. {next}");
-        Console.WriteLine("If the group calls other systems, those calls wait. Check them with 'actorphysics waiting',  "
+        Console.WriteLine("If the group calls other systems, those calls wait. Check them with 'actorphysics waiting', "
             + "then run 'actorphysics waiting release --all'.");
     }
 

@@ -110,7 +110,7 @@ internal sealed class OwnedContents
     {
         ByteString owner = ByteString.CopyFrom(EntityKeys.EntityOf(key));
         if (HeldCalls.IsLetter(letter) || OwnedRows.OutlastsPutBack(letter.Item)
-            || Replacements.IsUndone(_tables, owner.Span, letter.Item))
+            || ReplacementJobs.IsUndone(_tables, owner.Span, letter.Item))
         {
             return;
         }

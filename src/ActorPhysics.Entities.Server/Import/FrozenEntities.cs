@@ -71,7 +71,7 @@ internal sealed class FrozenEntities(EntityCaller caller)
         }
     }
 
-    private static IEnumerable<StagedPage> PagesOf(EntityContents contents)
+    public static IEnumerable<StagedPage> PagesOf(EntityContents contents)
     {
         foreach (CollectionEdits collection in contents.Collections)
         {

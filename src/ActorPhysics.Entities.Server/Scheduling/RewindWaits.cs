@@ -49,7 +49,8 @@ internal static class RewindWaits
     public static AttemptResult? Find(ShardView view, Attempt firing, TimerRow timer)
     {
         bool isUpgraded = view.MachineVersion >= EntityVersions.Release07;
-        bool isRestoreHeld = view.Holds.Paused.Released is not null;
+        bool isRestoreHeld = view.Holds.Paused.Released is not null
+            && Array.Exists(view.Holds.Destinations, view.Holds.IsHeldByRestore);
         if (timer.Name == StepItems.DelayTimer
             && StepTimeouts.FindRestart(view.Tables, firing.Owner, timer, isRestoreHeld, view.Time) is { } restart)
         {

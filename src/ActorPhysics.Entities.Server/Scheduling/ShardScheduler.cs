@@ -210,7 +210,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
         if (_replica.Outbox.Paused is var stored && stored != _seen.Paused)
         {
-            var rules = new HoldRules(stored, _node.Policies.SentAfterRewind);
+            var rules = new HoldRules(stored, _node.Policies.SentAfterRewind) { Destinations = _node.Destinations };
             _holds = (rules, stored.WithHoldOf(PausedQueues.None), _node.Policies.InForce(stored));
         }
 

@@ -57,7 +57,7 @@ internal static class DeadLetterErasures
         }
 
         ILookup<bool, (byte[] Key, DeadRow Dead)> isUndone =
-            page.ToLookup(each => Replacements.IsUndone(tables, EntityKeys.EntityOf(each.Key), each.Dead.Item));
+            page.ToLookup(each => ReplacementJobs.IsUndone(tables, EntityKeys.EntityOf(each.Key), each.Dead.Item));
         foreach ((byte[] key, _) in isUndone[true])
         {
             DeadLetters.Remove(tables, key);

@@ -141,7 +141,7 @@ internal sealed class LetterChange(
 
     private bool CanBeRequeued(ReadOnlySpan<byte> key, DeadRow dead) =>
         !dead.IsAnswered && dead.Item.Periods is not { Cause.IsEmpty: true }
-        && !Replacements.IsUndone(tables, EntityKeys.EntityOf(key), dead.Item)
+        && !ReplacementJobs.IsUndone(tables, EntityKeys.EntityOf(key), dead.Item)
         && (dead.Item.OutlastsErasure || !DeadLetterErasures.IsOfErased(tables, key, dead));
 
     /// <summary>Nothing else would move the fan-out on, so a drop sends this message again. It does nothing if the fan-out has ended.</summary>

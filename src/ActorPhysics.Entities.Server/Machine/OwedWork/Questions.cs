@@ -2,6 +2,7 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -91,7 +92,8 @@ internal static class Questions
     public static void Conclude(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
     {
         // The reply to a child's start tells only a parent that was put back anything. A large fan-out would fill its lane with them.
-        if (item.Call.Message.Name == StepItems.StartMessage && end.Answer is { HasBody: true } && PutBacksFeature.TokenOf(tables, entity) == 0)
+        if (item.Call.Message.Name == StepItems.StartMessage && end.Answer is { HasBody: true }
+            && PutBacksFeature.TokenOf(tables, entity) == 0 && Members.PutBackOf(tables, entity) == 0)
         {
             return;
         }

@@ -29,7 +29,7 @@ internal static class PutBackSteps
         {
             Stage(tables, context, entity, row, page);
         }
-        else if (step.Thaw && row.Holder == step.Id && row.FrozenAt != 0 && !Replacements.IsUnderWay(tables, entity))
+        else if (step.Thaw && row.Holder == step.Id && row.FrozenAt != 0 && !ReplacementJobs.IsUnderWay(tables, entity))
         {
             Thaw(tables, context, entity, row);
         }

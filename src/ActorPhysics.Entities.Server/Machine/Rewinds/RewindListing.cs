@@ -31,7 +31,10 @@ internal static class RewindListing
             Frozen = catalog.Frozen,
             Rewinds = { catalog.OpenPutBacks.Where(static each => each.Entities > 0).Select(static each => each.Clone()) },
         };
-        bool mayHaveItems = page.Rewinds.Count > 0 || rules.Paused.Released is not null || catalog.HasPutBacks || catalog.RestoredClock != 0;
+
+        // What release 0.6.0 holds is pending, and has a dead letter too.
+        bool mayHaveItems = page.Rewinds.Count > 0 || rules.Paused.Released is not null
+            || tables.Queues.Rows.Any(static queue => queue is { Pending: > 0, Dead: > 0 });
         page.Rewinds.Add(new OpenRewind { Id = ReleaseControl.RestoreId, LostTo = catalog.RewoundTime });
         if (from is null || !mayHaveItems)
         {

@@ -56,7 +56,7 @@ internal sealed class RewindsFeature : Feature
     {
         if (Members.Find(write.Tables, write.Entity) is { FrozenAt: not 0 } row)
         {
-            Replacements.Abandon(write.Tables, write.Entity);
+            ReplacementJobs.Abandon(write.Tables, write.Entity);
             PutBackSteps.Thaw(write.Tables, write.Context, write.Entity, row);
         }
     }
@@ -67,7 +67,7 @@ internal sealed class RewindsFeature : Feature
     {
         if (outcome.Replaces is { } replacement)
         {
-            Replacements.Begin(write, replacement);
+            ReplacementJobs.Begin(write, replacement);
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class RewindsFeature : Feature
     {
         if (write.Commit.Outcomes is [{ Replaces: not null }])
         {
-            Replacements.Continue(write.Tables, write.Context, write.Entity);
+            ReplacementJobs.Continue(write.Tables, write.Context, write.Entity);
         }
     }
 
@@ -140,7 +140,7 @@ internal sealed class RewindsFeature : Feature
             tables.ChangeCatalog().RewoundTime = Math.Max(1, context.Time.UnixMilliseconds);
         }
 
-        Replacements.Step(tables, context);
+        ReplacementJobs.Step(tables, context);
     }
 
     private static bool AwaitsTime(EntityTables tables) => tables.Catalog is { RewoundClock: not 0, RewoundTime: 0 };

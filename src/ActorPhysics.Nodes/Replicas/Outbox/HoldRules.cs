@@ -10,5 +10,8 @@ internal sealed record HoldRules(PausedQueues Paused, ImmutableArray<string> Sen
 {
     public static HoldRules None { get; } = new(PausedQueues.None, []);
 
+    /// <summary>Those that the leader can deliver to.</summary>
+    public string[] Destinations { get; init; } = [];
+
     public bool IsHeldByRestore(string queue) => Paused.AwaitsRelease(queue) && !Sent.Contains(queue);
 }

@@ -30,7 +30,7 @@ internal sealed record Credit(Order Order, bool IsPassing);
 internal sealed record Debit(Order Order) : IRequest<int>;
 
 /// <param name="Mark">That of the sender's state.</param>
-internal sealed record Charge(int Order, int Mark) : IRequest<int>
+internal sealed record Levy(int Order, int Mark) : IRequest<int>
 {
     public const string Destination = "provider";
 
@@ -44,10 +44,10 @@ internal sealed record Charge(int Order, int Mark) : IRequest<int>
 /// <param name="Mark">That of the sender's state.</param>
 internal sealed record News(int Order, int Mark);
 
-internal sealed record Audit : IRequest<Statement>;
+internal sealed record Audit : IRequest<PurseAudit>;
 
 /// <param name="Entries">How often each step of each order has taken effect, by names such as "17 debit".</param>
-internal sealed record Statement(long Balance, Dictionary<string, int> Entries);
+internal sealed record PurseAudit(long Balance, Dictionary<string, int> Entries);
 
 internal sealed class PurseState
 {
@@ -77,9 +77,9 @@ internal sealed class Purse : Entity<PurseState>
     public Task HandleAsync(Due due)
     {
         Order order = due.Order;
-        var charge = new Charge(order.Number, State.Mark);
-        Call(Charge.Destination, charge, new CallOptions { IdempotencyKey = Charge.OwnKeyOf(order.Number) });
-        Call(Charge.Mail, new News(order.Number, State.Mark));
+        var charge = new Levy(order.Number, State.Mark);
+        Call(Levy.Destination, charge, new CallOptions { IdempotencyKey = Levy.OwnKeyOf(order.Number) });
+        Call(Levy.Mail, new News(order.Number, State.Mark));
         Send<Onlooker>(Onlooker.Outside, new News(order.Number, State.Mark));
         Send<Guest>(Guest.IdOf(order.Number), new News(order.Number, State.Mark));
         switch (order.Kind)
@@ -114,11 +114,11 @@ internal sealed class Purse : Entity<PurseState>
 
     public Task HandleAsync(Answer<Debit, int> answer) => BookAsync(answer.Request.Order.Number, "credit", answer.Reply);
 
-    public Task HandleAsync(Answer<Charge, int> answer) => BookAsync(answer.Request.Order, answer.Failure is not null ? "failure" : "charged", 0);
+    public Task HandleAsync(Answer<Levy, int> answer) => BookAsync(answer.Request.Order, answer.Failure is not null ? "failure" : "charged", 0);
 
     public Task HandleAsync(Delivered done) => BookAsync(done.Order, done.HasFailed ? "failure" : "pass", 0);
 
-    public async Task<Statement> HandleAsync(Audit _)
+    public async Task<PurseAudit> HandleAsync(Audit _)
     {
         Dictionary<string, int> entries = [];
         await foreach ((string name, int times) in Entries.ReadAsync().ConfigureAwait(true))
@@ -126,7 +126,7 @@ internal sealed class Purse : Entity<PurseState>
             entries[name] = times;
         }
 
-        return new Statement(State.Balance, entries);
+        return new PurseAudit(State.Balance, entries);
     }
 
     private async Task BookAsync(int order, string step, long amount)

@@ -21,7 +21,7 @@ internal sealed class RewindLedger
 
     public List<PlacedOrder> Orders { get; } = [];
 
-    public List<(Charge Charge, string Key, int At)> Charges { get; } = [];
+    public List<(Levy Levy, string Key, int At)> Charges { get; } = [];
 
     public (int Began, int Ended) Backup { get; set; }
 
@@ -32,7 +32,7 @@ internal sealed class RewindLedger
 
     /// <summary>The first property: each order takes effect whole and once, or not at all, and the money adds up.</summary>
     /// <param name="hasLaterOrders">Whether the cluster is that which clients went on using.</param>
-    public string? FindFaultInBooks(Statement[] purses, bool hasLaterOrders)
+    public string? FindFaultInBooks(PurseAudit[] purses, bool hasLaterOrders)
     {
         ILookup<string, int> entries = purses.SelectMany(static purse => purse.Entries)
             .ToLookup(static entry => entry.Key, static entry => entry.Value);
@@ -67,20 +67,20 @@ internal sealed class RewindLedger
 
     /// <summary>The second property, where late calls of the undone history may still arrive. Call it just before the release.</summary>
     public string? FindMarkedWork(OnlookerState? onlooker) =>
-        Charges.Find(static each => each.Charge.Mark != 0) is { Charge: { } early } ? $"the provider got {early} before the release"
+        Charges.Find(static each => each.Levy.Mark != 0) is { Levy: { } early } ? $"the provider got {early} before the release"
         : onlooker is { Mark: not 0 } ? "an entity outside the set got a message before the release"
         : null;
 
     /// <summary>The second property, where nothing was under way at the rewind.</summary>
     public string? FindCallSince(int rewind) =>
-        Charges.Find(each => each.At > rewind) is { Charge: { } early } ? $"the provider got {early} before the release" : null;
+        Charges.Find(each => each.At > rewind) is { Levy: { } early } ? $"the provider got {early} before the release" : null;
 
     /// <summary>The third property: the calls of an order in the backup have one key, and an own key is kept.</summary>
     public string? FindChangedKey()
     {
-        foreach (IGrouping<int, string> keys in Charges.GroupBy(static each => each.Charge.Order, static each => each.Key))
+        foreach (IGrouping<int, string> keys in Charges.GroupBy(static each => each.Levy.Order, static each => each.Key))
         {
-            string? own = Charge.OwnKeyOf(keys.Key);
+            string? own = Levy.OwnKeyOf(keys.Key);
             bool isInBackup = Orders.Exists(each => each.Order.Number == keys.Key && each.Ended < Backup.Began);
             if (own is null ? isInBackup && keys.Distinct().Count() > 1 : keys.Any(key => key != own))
             {
@@ -92,13 +92,13 @@ internal sealed class RewindLedger
     }
 
     /// <summary>The fourth property.</summary>
-    public static string? FindDifference(Statement[] restored, Statement[] putBack) =>
+    public static string? FindDifference(PurseAudit[] restored, PurseAudit[] putBack) =>
         restored.Zip(putBack, static (one, other) => (Restored: TextOf(one), PutBack: TextOf(other)))
             .FirstOrDefault(static pair => pair.Restored != pair.PutBack) is { Restored: not null } found
             ? $"a purse has [{found.Restored}] after the restore, and [{found.PutBack}] after a put-back of all"
             : null;
 
-    public static string TextOf(Statement purse) =>
+    public static string TextOf(PurseAudit purse) =>
         $"{purse.Balance}: {string.Join(", ", purse.Entries.Select(static each => $"{each}").Order(StringComparer.Ordinal))}";
 
     private static string[] StepsOf(OrderKind kind) => kind switch

@@ -41,7 +41,7 @@ internal sealed class RewindOperator(Action<string> note)
         await rewinds.ReleaseAsync(list.Calls.Where(_ => random.OneIn(3))).ConfigureAwait(false);
         if (random.OneIn(2))
         {
-            await rewinds.ReleaseAllAsync(Charge.Destination).ConfigureAwait(false);
+            await rewinds.ReleaseAllAsync(Levy.Destination).ConfigureAwait(false);
         }
 
         await rewinds.ReleaseAllAsync().ConfigureAwait(false);

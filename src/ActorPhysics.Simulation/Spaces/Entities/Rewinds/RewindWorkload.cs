@@ -41,8 +41,8 @@ internal sealed class RewindWorkload : EntityWorkload
     {
         _operator = new RewindOperator(text => run.Trace?.Note(text));
         Effects = new EffectDeliverers()
-            .AddService<Charge, int>(Charge.Destination, (charge, key, _) => Task.FromResult(Serve(charge, key)))
-            .AddService<News>(Charge.Mail, (news, _, _) => MailAsync(news));
+            .AddService<Levy, int>(Levy.Destination, (charge, key, _) => Task.FromResult(Serve(charge, key)))
+            .AddService<News>(Levy.Mail, (news, _, _) => MailAsync(news));
     }
 
     public override StateMachineRegistry Machines { get; } = StateMachineRegistry.WithBuiltIns()
@@ -60,7 +60,7 @@ internal sealed class RewindWorkload : EntityWorkload
         options = base.Configure(options);
         return options with
         {
-            Effects = options.Effects with { Policies = [new() { Name = Charge.Mail, AfterRewind = AfterRewind.Send }] },
+            Effects = options.Effects with { Policies = [new() { Name = Levy.Mail, AfterRewind = AfterRewind.Send }] },
         };
     }
 
@@ -110,7 +110,7 @@ internal sealed class RewindWorkload : EntityWorkload
     protected override async Task CheckAsync(EntityClient client)
     {
         await UntilAsync(client, () => _rewind!.IsCompleted).ConfigureAwait(false);
-        Statement[] purses = await AuditAsync(client).ConfigureAwait(false);
+        PurseAudit[] purses = await AuditAsync(client).ConfigureAwait(false);
         Note(Symptom.ExecutedTwice, _ledger.FindFaultInBooks(purses, hasLaterOrders: true));
         Note(Symptom.ExecutedTwice, _ledger.FindChangedKey());
         foreach (string id in _erased)
@@ -136,7 +136,7 @@ internal sealed class RewindWorkload : EntityWorkload
         }).ConfigureAwait(false);
     }
 
-    private int Serve(Charge charge, string key)
+    private int Serve(Levy charge, string key)
     {
         _ledger.Charges.Add((charge, key, _ledger.Next()));
         return charge.Order;
@@ -242,7 +242,7 @@ internal sealed class RewindWorkload : EntityWorkload
 
     private async Task CompareAsync(EntityClient client, TakenBackup backup)
     {
-        Statement[] restored = await ReleaseAndAuditAsync(client, since: _ledger.Next()).ConfigureAwait(false);
+        PurseAudit[] restored = await ReleaseAndAuditAsync(client, since: _ledger.Next()).ConfigureAwait(false);
         Note(Symptom.ExecutedTwice, _ledger.FindFaultInBooks(restored, hasLaterOrders: false));
         OnlookerState? before = await InsistAsync(client, () => ReadOnlookerAsync(client)).ConfigureAwait(false);
 
@@ -252,7 +252,7 @@ internal sealed class RewindWorkload : EntityWorkload
             await DelayAsync(client, Pause).ConfigureAwait(false);
         }
 
-        Statement[] putBack = await ReleaseAndAuditAsync(client, since).ConfigureAwait(false);
+        PurseAudit[] putBack = await ReleaseAndAuditAsync(client, since).ConfigureAwait(false);
         Note(Symptom.StatesDiverged, RewindLedger.FindDifference(restored, putBack));
         Note(Symptom.ExecutedTwice, _ledger.FindChangedKey());
         OnlookerState? after = await InsistAsync(client, () => ReadOnlookerAsync(client)).ConfigureAwait(false);
@@ -261,7 +261,7 @@ internal sealed class RewindWorkload : EntityWorkload
         Tally.Add("Compared");
     }
 
-    private async Task<Statement[]> ReleaseAndAuditAsync(EntityClient client, int since)
+    private async Task<PurseAudit[]> ReleaseAndAuditAsync(EntityClient client, int since)
     {
         await DelayAsync(client, Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4))).ConfigureAwait(false);
         Note(Symptom.UnfencedEffect, _ledger.FindCallSince(since));
@@ -270,13 +270,13 @@ internal sealed class RewindWorkload : EntityWorkload
     }
 
     /// <summary>Shards are read one by one, so it takes several equal readings without work to show that all has ended.</summary>
-    private async Task<Statement[]> AuditAsync(EntityClient client)
+    private async Task<PurseAudit[]> AuditAsync(EntityClient client)
     {
-        Statement[] purses = [];
+        PurseAudit[] purses = [];
         for (int equal = 0; equal < 3;)
         {
             await DelayAsync(client, Pause).ConfigureAwait(false);
-            Statement[] former = purses;
+            PurseAudit[] former = purses;
             purses = await InsistAsync(client, () => IsIdleAsync(client)).ConfigureAwait(false)
                 ? await InsistAsync(client, () => Task.WhenAll(Purses.Select(id => client.Get<Purse>(id).AskAsync(new Audit())))).ConfigureAwait(false)
                 : [];

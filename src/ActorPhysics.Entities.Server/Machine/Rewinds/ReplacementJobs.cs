@@ -15,7 +15,7 @@ namespace ActorPhysics.Entities.Server.Machine.Rewinds;
 /// Drops the work and the receipts of an entity that is put back, and adds those that its import has staged. What
 /// exceeds one step is a job of the shard, so no entity depends on the importing process for being whole.
 /// </summary>
-internal static class Replacements
+internal static class ReplacementJobs
 {
     // Of rows that are dropped, and of those that are added. It decides replicated state, so it cannot change.
     private const int RowsPerStep = 200;
