@@ -82,7 +82,7 @@ public sealed class ReleasedKilledTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Template))]
-    public async Task A_killed_import_keeps_the_timers_paused_until_it_is_run_again(string version, string host)
+    public async Task A_killed_import_keeps_the_timers_paused_until_a_new_export_is_put_back(string version, string host)
     {
         await using WorkNode node = await OpenAsync(version, host, KilledSet.Import);
         Assert.Equal("anna 100, bert 1115, carl 100, dora 120", await Bank.BalancesAsync(node.Entities));
@@ -93,12 +93,33 @@ public sealed class ReleasedKilledTests : IDisposable
 
         var tool = new CommandLine(Path.Combine(AppContext.BaseDirectory, "actorphysics.dll"));
         string export = Path.Combine(_folder, KilledSet.ExportFile);
-        await tool.RunAsync("entities", "import", export, "--force", "--nodes", node.ClientAddress, "--timeout", "2m");
+        string[] cluster = ["--nodes", node.ClientAddress, "--timeout", "2m"];
+        Exception refusal = await Record.ExceptionAsync(() => tool.RunAsync(["entities", "import", export, "--force", .. cluster]));
+        Assert.Contains("actorphysics entities export TYPE --backup", refusal.Message, StringComparison.Ordinal);
 
-        // An import holds the messages of work that was due over a day ago, and the data set gets older.
-        await ForceUntilAsync(
-            node, "due over a day ago", async () => await Bank.BalancesAsync(node.Entities) == Bank.FinalBalances);
-        await FinishBankAsync(node, quickFee: "reader: quick-fee");
+        string time = JsonElement.Parse(File.ReadLines(export).First()).GetProperty("asOf").GetString()!;
+        string again = Path.Combine(_folder, "again.jsonl");
+        foreach (string type in Bank.Types)
+        {
+            string[] source = ["--backup", TemplateService.ArchiveIn(_folder), "--at", time];
+            await File.AppendAllTextAsync(again, await tool.RunAsync(["entities", "export", type, .. source]));
+        }
+
+        // That release has not noted when an entity began, so --delete-newer takes only those that are deleted.
+        foreach (string line in (await tool.RunAsync(["entities", "list", "payslip", "--json", .. cluster])).Trim().Split('\n'))
+        {
+            string id = JsonElement.Parse(line).GetProperty("id").GetString()!;
+            await tool.RunAsync(["entities", "delete", "payslip", id, "--force", .. cluster]);
+        }
+
+        await tool.RunAsync(["entities", "import", again, "--force", "--delete-newer", "payslip", .. cluster]);
+        await tool.RunAsync(["outbox", "resume", "--timers", .. cluster]);
+        await EntityContents.UntilAsync(async () => await Bank.BalancesAsync(node.Entities) == Bank.FinalBalances);
+        Assert.Empty(_provider.Attempts.Intersect(["quick-fee", .. Instalments], StringComparer.Ordinal));
+        await tool.RunAsync(["waiting", "release", "--all", .. cluster]);
+
+        await Bank.WaitForTimersAsync(node.Entities);
+        await CheckBankAsync(node, quickFee: "reader: quick-fee");
         Assert.Equal(_firstKeys["quick-fee"], _provider.Keys["quick-fee"]);
     }
 
@@ -129,12 +150,22 @@ public sealed class ReleasedKilledTests : IDisposable
         EntityClient entities = node.Entities;
         await Bank.WaitForTimersAsync(entities);
         await EntityContents.UntilAsync(async () => (await Bank.WalletAsync(entities, "carl")).Fees.Count > 0);
-        Assert.Contains(await KilledSet.DeadLettersAsync(node), letter =>
-            letter.Reason.Contains("Held:", StringComparison.Ordinal));
+        Assert.Contains((await new RewindClient(node.Client).ReadAsync()).Calls, call => call.Item.HasLetter);
         Assert.Empty(_provider.Attempts.Intersect(Instalments, StringComparer.Ordinal));
 
-        await ForceUntilAsync(
-            node, "Held:", async () => (await Bank.SubscriptionAsync(entities)).Paid.Count >= Subscription.Instalments);
+        // That release holds each of the next periods anew.
+        await EntityContents.UntilAsync(async () =>
+        {
+            await new RewindClient(node.Client).ReleaseAllAsync();
+            return (await Bank.SubscriptionAsync(entities)).Paid.Count >= Subscription.Instalments;
+        });
+        await CheckBankAsync(node, quickFee);
+    }
+
+    private async Task CheckBankAsync(WorkNode node, string quickFee)
+    {
+        EntityClient entities = node.Entities;
+        await EntityContents.UntilAsync(async () => (await Bank.SubscriptionAsync(entities)).Paid.Count >= Subscription.Instalments);
 
         // A timer that goes on here gets a record of the periods that it has missed since the data was written.
         await EntityContents.UntilAsync(async () => (await OutboxesAsync(node)).SelectMany(page => page.Queues)
@@ -147,18 +178,6 @@ public sealed class ReleasedKilledTests : IDisposable
         Assert.Equal(Instalments, _provider.Attempts.Where(Instalments.Contains));
         Assert.Equal(_firstKeys["slow-fee"], _provider.Keys["slow-fee"]);
         Assert.Equal(_firstKeys["instalment-1"], _provider.Keys["instalment-1"]);
-    }
-
-    private static async Task ForceUntilAsync(WorkNode node, string reason, Func<Task<bool>> isDone)
-    {
-        var held = new DeadLetterFilter { Reason = reason };
-        OutboxClient[] outboxes =
-            [.. (await node.DescribeAsync()).Map.Shards.Select(shard => new OutboxClient(node.Client, shard.Group))];
-        await EntityContents.UntilAsync(async () =>
-        {
-            await Task.WhenAll(outboxes.Select(outbox => outbox.RequeueMatchingAsync(held, force: true)));
-            return await isDone();
-        });
     }
 
     private async Task<WorkNode> OpenAsync(string version, string host, string scene)
@@ -207,8 +226,8 @@ public sealed class ReleasedKilledStandaloneTests : IDisposable
 
     [Theory]
     [MemberData(nameof(DataSets))]
-    public Task A_killed_import_keeps_the_timers_paused_until_it_is_run_again(string version, string host) =>
-        _tests.A_killed_import_keeps_the_timers_paused_until_it_is_run_again(version, host);
+    public Task A_killed_import_keeps_the_timers_paused_until_a_new_export_is_put_back(string version, string host) =>
+        _tests.A_killed_import_keeps_the_timers_paused_until_a_new_export_is_put_back(version, host);
 
     public void Dispose() => _tests.Dispose();
 }

@@ -73,7 +73,6 @@ public sealed class ReleasedWorkTests : IDisposable
         await RestoreAsync(host, manifest, "latest", async node =>
         {
             await CheckShardsAsync(node, count: 3);
-            await ContinueHeldJobAsync(node, version);
             await FinishWorkAsync(node, manifest, hasSplit: true);
         });
     }
@@ -88,7 +87,6 @@ public sealed class ReleasedWorkTests : IDisposable
         await RestoreAsync(host, manifest, $"{manifest.BeforeLastErasure:O}", async node =>
         {
             await CheckShardsAsync(node, count: 2);
-            await ContinueHeldJobAsync(node, version);
             await FinishWorkAsync(node, manifest, hasSplit: false);
         });
     }
@@ -119,24 +117,6 @@ public sealed class ReleasedWorkTests : IDisposable
     {
         _key.Dispose();
         Directory.Delete(_folder, recursive: true);
-    }
-
-    /// <summary>A job of 0.5.0 cannot repeat its idempotency keys, so it waits for an operator after a restore.</summary>
-    private static async Task ContinueHeldJobAsync(WorkNode node, string version)
-    {
-        if (version != "0.5.0")
-        {
-            return;
-        }
-
-        var held = new DeadLetterFilter { Reason = "would repeat their calls under other idempotency keys" };
-        OutboxClient[] outboxes = [.. (await node.DescribeAsync()).Map.Shards.Select(shard => new OutboxClient(node.Client, shard.Group))];
-
-        await EntityContents.UntilAsync(async () => (await RequeueAsync(force: false)).Any(result => result.InDoubt == 1));
-        Assert.Equal(Batch, (await node.Entities.States<JobState>(BonusRun.TypeName).GetAsync("spring"))!.Sent);
-        Assert.Equal(1, (await RequeueAsync(force: true)).Sum(result => result.Requeued));
-
-        Task<RequeueResult[]> RequeueAsync(bool force) => Task.WhenAll(outboxes.Select(outbox => outbox.RequeueMatchingAsync(held, force)));
     }
 
     private static async Task FinishWorkAsync(WorkNode node, WorkManifest manifest, bool hasSplit)

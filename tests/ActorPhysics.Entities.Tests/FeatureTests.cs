@@ -5,8 +5,10 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Backups;
+using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Tests.Rewinds;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
@@ -30,14 +32,14 @@ public sealed partial class FeatureTests
     // It lies in an entity's row, and is no part of its state.
     private const string ReplyInRow = "secret-call!";
 
-    // Of the owed work, an export has only what the state waits for.
-    private const string AwaitedQuestion = "secret-question!";
-
     private static readonly string LargeState = $$"""{"name":"secret-name!","padding":"{{new string('a', 3000)}}","count":0}""";
 
     // These have rows only in the middle of a large job, or under an earlier version of the machine.
     private static readonly EntityTable[] Transient =
-        [EntityTable.Erasures, EntityTable.ErasedInFeed, EntityTable.AwaitedAnswers, EntityTable.TimerCancellations, EntityTable.ArrivingTimers];
+    [
+        EntityTable.Erasures, EntityTable.ErasedInFeed, EntityTable.AwaitedAnswers, EntityTable.TimerCancellations,
+        EntityTable.ArrivingTimers, EntityTable.Replacements, EntityTable.StepRequests,
+    ];
 
     private static readonly Table[] Tables = [.. Feature.All.SelectMany(feature => feature.Tables)];
 
@@ -53,10 +55,10 @@ public sealed partial class FeatureTests
         var children = new CollectionEdits { Name = StepItems.Children, Items = { new Item { Key = Bytes("c"), Value = Bytes("?") } } };
         Commit(Person, new Outcome { State = Bytes("{}"), Collections = { children } });
         Commit(Person, new Outcome { State = Bytes("{}"), PutBack = new PutBack { ReplacesCollections = true } });
+        _shard.Freeze(Person);
+        _shard.Thaw(Person);
         GiveDeadLetter(Neighbour);
         GiveDeadLetter(Person);
-        GiveRequestOfStep(Neighbour);
-        GiveRequestOfStep(Person);
         GiveAnswerOfStep(Neighbour);
         GiveAnswerOfStep(Person);
         GiveKeptRepeat(Neighbour);
@@ -131,11 +133,12 @@ public sealed partial class FeatureTests
         BackupStates.Read(
             new BackupSections("", manifest, _ => new MemoryStream(state.ToArray())),
             Bytes(Person),
-            entity => export.AddRange([.. entity.Row.ToByteArray(), .. entity.Contents.ToByteArray()]));
+            entity => export.AddRange(
+                FrozenEntities.PagesOf(entity.Contents).Append<IMessage>(entity.Row).SelectMany(part => part.ToByteArray())));
         HashSet<string> exported = SecretsIn([Encoding.Latin1.GetString([.. export])]);
 
         string[] declared = [.. Moving.Where(table => table.IsExported).SelectMany(table => RowsOf(_shard.Machine, table.Id))];
-        IEnumerable<string> expected = SecretsIn(declared).Except([ReplyInRow]).Append(AwaitedQuestion);
+        IEnumerable<string> expected = SecretsIn(declared).Except([ReplyInRow]);
         Assert.Equal(expected.Order(StringComparer.Ordinal), exported.Order(StringComparer.Ordinal));
     }
 
@@ -143,9 +146,9 @@ public sealed partial class FeatureTests
     public void Putting_a_state_back_replaces_the_data_of_the_tables_that_say_so()
     {
         Dictionary<EntityTable, HashSet<string>> before = Moving.ToDictionary(table => table.Id, SecretsOf);
-        var whole = new PutBack { ReplacesCollections = true, ReplacesTimers = true };
+        var earlier = new EntityRow { Key = Bytes(Person), Version = 1, State = Bytes("""{"name":"earlier"}""") };
 
-        Commit(Person, new Outcome { State = Bytes("""{"name":"earlier"}"""), PutBack = whole });
+        _shard.PutBack([new BackupEntity(earlier, EntityContents.None)], id: 7);
         _shard.Wait(1);
 
         Assert.All(Moving, table => Assert.True(
@@ -251,14 +254,6 @@ public sealed partial class FeatureTests
         _shard.Plan();
     }
 
-    private void GiveRequestOfStep(string entity)
-    {
-        var call = new Send { Destination = "fees", Message = new Message { Name = "Fee" }, Subject = "secret-subject!" };
-        Commit(entity, new Outcome { Events = { new Message { Name = StepItems.EnteredEvent } }, Sends = { call } });
-        _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Done());
-        _shard.Plan();
-    }
-
     private void GiveAnswerOfStep(string entity)
     {
         var call = new Send { Destination = "rates", Message = new Message { Name = "Rate", StepTag = 1 }, WantsAnswer = true, Name = "rate" };
@@ -279,7 +274,7 @@ public sealed partial class FeatureTests
     /// <summary>A new feature stores a text of the form "secret-word!" here.</summary>
     private void Fill(string entity)
     {
-        var question = new Send { Entity = Bytes("t/other"), Message = MessageWith(AwaitedQuestion), WantsAnswer = true };
+        var question = new Send { Entity = Bytes("t/other"), Message = MessageWith("secret-question!"), WantsAnswer = true };
         var call = new Send { Destination = "cards", Message = MessageWith("secret-message!"), Name = "pay", Deadline = TestShard.Start + 60_000 };
         var item = new Item { Key = Bytes("k"), Value = Bytes("secret-item!") };
         Commit(entity, new Outcome

@@ -163,16 +163,18 @@ public sealed class LaterErasureTests
     }
 
     [Theory]
-    [InlineData(0, true)]
-    [InlineData(1, false)]
-    public void A_message_that_the_restored_cluster_sends_anew_is_refused_until_it_is_requeued(uint requeues, bool isRefused)
+    [InlineData(0, 6, true)]
+    [InlineData(0, 8, false)]
+    [InlineData(1, 0, false)]
+    public void A_message_in_the_week_after_a_restore_is_refused_until_it_is_requeued(uint requeues, uint days, bool isRefused)
     {
         ByteString receipt = EffectIds.ReceiptOf(new OwedItem { Id = EffectIds.OfClock(5, ""), ClosedReceipts = requeues });
-        var call = new EntityCall { Queued = new Queued { Since = 900 }, Origin = new Origin { Receipt = receipt, HeadStartMs = 800 } };
-        var erasure = new Tombstone { Time = 500, IsRepeated = true };
+        var call = new EntityCall { Queued = new Queued { Since = 900 }, Origin = new Origin { Receipt = receipt } };
+        var marks = new EntityMarks(AreRead: true, new Tombstone { Time = 500, IsRepeated = true }) { RewoundAt = 800 };
+        ulong now = 900 + (days * 86_400_000UL);
         var outcome = new Outcome { State = ByteString.CopyFromUtf8(Secret) };
 
-        Exception? refusal = Record.Exception(() => LateMessages.RequireNoReturn(call, erasure, exists: false, outcome, nowMs: 900));
+        Exception? refusal = Record.Exception(() => LateMessages.RequireNoReturn(call, marks, exists: false, outcome, now));
 
         Assert.Equal(isRefused, refusal is RefusedException);
     }

@@ -25,7 +25,7 @@ public sealed class FanOutRepairTests
     public async Task A_parent_that_is_put_back_after_days_starts_no_child_again(string way, bool erases, string summary)
     {
         await _shop.PublishAsync(new Publish(way, AtOnce: 1, Days: 30), "a", "b");
-        Action putBack = _shop.Export();
+        Action putBack = _shop.Export("book/a");
         await _shop.AnswerAllAsync();
         _shop.Calls.ForEach(call => _shop.Shard.Commit(call.Call.Key.ToStringUtf8(), new Outcome { Deleted = true, Erases = erases }));
         for (int minute = 0; minute < 2 * 24 * 60; minute++)
@@ -45,97 +45,21 @@ public sealed class FanOutRepairTests
         Assert.Equal(summary, _shop.Summary);
     }
 
-    [Fact]
-    public async Task A_result_is_tried_again_until_a_parent_that_was_put_back_comes_to_its_step()
-    {
-        await _shop.PublishAsync(new Publish("later children", AtOnce: 1, Days: 30), "a");
-        Action putBack = _shop.Export(withTimers: true);
-        _shop.Shard.Wait(3_600_000);
-        await _shop.DeliverAsync();
-        PausedQueues usual = _shop.Shard.Paused;
-        _shop.Shard.Paused = usual.With(OwedQueues.Timers, isPaused: true);
-        putBack();
-
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _shop.AnswerAsync("a"));
-        _shop.Shard.Paused = usual;
-        await _shop.DeliverAsync();
-
-        Assert.Equal("Done: A", _shop.Summary);
-        Assert.Empty(_shop.DeadLetters);
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_child_that_is_put_back_tells_its_end_again_at_once(bool withParent)
     {
         await _shop.PublishAsync(new Publish("children", Days: 30), "a");
-        Action putChildBack = _shop.Export(withRequests: true, entity: _shop.Calls[0].Call.Key.ToStringUtf8());
-        Action putParentBack = withParent ? _shop.Export(withTimers: true) : () => { };
+        string child = _shop.Calls[0].Call.Key.ToStringUtf8();
+        Action putBack = _shop.Export(withParent ? [child, "book/a"] : [child]);
         await _shop.AnswerAllAsync();
 
-        putChildBack();
-        putParentBack();
+        putBack();
         await _shop.AnswerAllAsync();
 
         Assert.Equal("Done: A", _shop.Summary);
         Assert.Empty(_shop.DeadLetters);
-    }
-
-    [Theory]
-    [InlineData(DeadLetterAction.Drop, 2, "Done: doubt, doubt, C")]
-    [InlineData(DeadLetterAction.ForceRequeue, 4, "Done: A, B, C")]
-    internal async Task Children_that_an_undone_step_has_started_under_other_ids_are_held(DeadLetterAction action, int calls, string summary)
-    {
-        await _shop.PublishAsync(new Publish("later children", Days: 30), "a", "b", "c");
-        Action putBack = _shop.Export(withTimers: true);
-        _shop.Shard.Wait(1000);
-        await _shop.PublishAsync(new Publish("children", Days: 30), "a", "b");
-        await _shop.AnswerAllAsync();
-
-        putBack();
-        _shop.Shard.Wait(3_600_000);
-        await _shop.AnswerAllAsync();
-
-        Assert.Equal(["a", "b", "c"], _shop.Calls.Select(Printery.TextOf));
-        Assert.Equal(2, _shop.Shard.ChangeDead(action).Changed);
-        await _shop.AnswerAllAsync();
-        Assert.Equal((calls + 1, summary), (_shop.Calls.Count, _shop.Summary));
-    }
-
-    [Theory]
-    [InlineData(DeadLetterAction.Drop, 1, "a b", "Done: doubt, doubt")]
-    [InlineData(DeadLetterAction.ForceRequeue, 1, "a b a b", "Done: A, B")]
-    [InlineData(DeadLetterAction.ForceRequeue, 3, "a b a b", "Done: A, B")]
-    internal async Task A_child_in_the_place_of_an_undone_one_does_not_get_its_result(
-        DeadLetterAction action, int putBacks, string printed, string summary)
-    {
-        await _shop.PublishAsync(new Publish("children in turn", Days: 30), "a", "b");
-        Action putBack = _shop.Export(withTimers: true);
-        await _shop.AskAsync(new Act("skip a turn"));
-        await PassAnHourAsync();
-        Assert.Equal("Done: A, B", _shop.Summary);
-
-        for (int time = 0; time < putBacks; time++)
-        {
-            // Without the skipped turn, "b" is started where "a" was.
-            putBack();
-            long heldStarts = 0;
-            for (int hour = 0; hour < 6; hour++)
-            {
-                await PassAnHourAsync();
-                heldStarts += _shop.Shard.Queue(OwedQueues.Messages).Dead;
-                _shop.Shard.ChangeDead(action);
-            }
-
-            Assert.Equal((printed, summary, 2L), (string.Join(' ', _shop.Calls.Select(Printery.TextOf)), _shop.Summary, heldStarts));
-        }
-
-        Task PassAnHourAsync()
-        {
-            _shop.Shard.Wait(3_600_000);
-            return _shop.AnswerAllAsync();
-        }
     }
 
     [Theory]

@@ -84,23 +84,6 @@ public sealed class FanOutTests
         Assert.Distinct(_shop.Calls.Concat(_shop.Mail).Select(call => call.Id.ToBase64()), StringComparer.Ordinal);
     }
 
-    [Theory]
-    [InlineData("calls", 1)]
-    [InlineData("listed children", 1)]
-    [InlineData("subjects", 0)]
-    public async Task The_log_names_a_process_that_gives_keys_by_place_again_after_a_restore(string way, int warnings)
-    {
-        await _shop.AskAsync(new AddPages("a", "b", "c"));
-        _shop.Send(new Publish(way));
-        var restored = new Printery(_shop.Shard.Restore(incarnation: 8));
-
-        await _shop.AnswerAllAsync();
-        await restored.AnswerAllAsync();
-
-        Assert.Empty(_shop.Log);
-        Assert.Equal(warnings, restored.Log.Count(line => line.StartsWith("book/a may have begun", StringComparison.Ordinal)));
-    }
-
     [Fact]
     public async Task Requests_with_subjects_keep_their_keys_at_other_places()
     {

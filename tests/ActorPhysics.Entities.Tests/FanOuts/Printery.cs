@@ -5,13 +5,16 @@ using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
+using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.Collections;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Tests.Rewinds;
 using ActorPhysics.Entities.Tests.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
@@ -78,23 +81,14 @@ internal sealed class Printery
         }
     }
 
-    /// <summary>Returns what puts the book or a sheet back as it is now.</summary>
-    public Action Export(bool withTimers = false, bool withRequests = false, string entity = "book/a")
+    /// <summary>Returns what puts the entities back as they are now, and releases them.</summary>
+    public Action Export(params string[] entities)
     {
-        ByteString key = ByteString.CopyFromUtf8(entity);
-        EntityType type = _build.Find(key.Span)!;
-        EntityRow row = Tables.RowOf(key.Span);
-        var back = new PutBack { Token = 1, ReplacesCollections = true, ReplacesTimers = true, AsOf = Shard.Now + 1 };
-        back.Timers.Add(withTimers ? Shard.Export(entity).Timers : []);
-        back.Awaited.Add(withRequests ? Shard.Export(entity).Awaited : []);
-        back.Collections.Add(row.Collections.Select(each =>
-            new CollectionEdits { Name = each.Name, IsList = each.IsList, Items = { ItemRows.ReadAll(Tables, key, each) } }));
-        Outcome outcome = ProcessRepair.Complete(type, type.IdOf(key), ByteString.Empty, row.State, back, now: default);
+        BackupEntity[] lines = Array.ConvertAll(entities, entity => Shard.Export(entity));
         return () =>
         {
-            EntityRequest request = Shard.RequestOf(entity, outcome);
-            outcome.State = row.State;
-            Assert.Equal(Verdict.Done, Shard.Apply(request));
+            Shard.PutBack(lines, id: Tables.Clock);
+            Shard.Release();
         };
     }
 
@@ -233,10 +227,7 @@ internal sealed class Printery
         var services = new HandlerServices(Application: null, TimeProvider.System)
         {
             Flows = new FlowHost(Log),
-            Source = new(HasIds: true, origin, id)
-            {
-                Restores = new() { PutBacks = PutBacksFeature.CountOf(Tables, call.Key.Span) },
-            },
+            Source = new(HasIds: true, origin, id),
             Cause = id is null ? HandlerCause.Client : HandlerCause.Message,
             WaitEnds = StepsFeature.Read(Tables, call.Key),
         };
@@ -247,6 +238,7 @@ internal sealed class Printery
         outcome.FitTo(Shard.State.MachineVersion, row.State);
         LargestCommitBytes = Math.Max(LargestCommitBytes, outcome.CalculateSize());
         var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
+        commit.ExpectedPutBack = Members.PutBackOf(Tables, call.Key.Span);
         Assert.NotEqual(Verdict.Conflict, Shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
         return outcome.Reply.Json;
     }

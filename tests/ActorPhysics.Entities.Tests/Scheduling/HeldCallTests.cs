@@ -8,6 +8,7 @@ using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
 
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
+/// <summary>The calls that a shard of release 0.6.0 holds.</summary>
 public sealed class HeldCallTests
 {
     private const ulong HourMs = 3_600_000;
@@ -30,7 +31,7 @@ public sealed class HeldCallTests
         foreach (char name in "ABC")
         {
             Attempt call = Assert.Single(shard.Plan());
-            Assert.Equal(($"{name}", KeyDoubt.None, false), (call.Item.Call.Message.Name, HeadStart.DoubtOf(call.HeadStartMs), call.IsFirst));
+            Assert.Equal(($"{name}", KeyDoubt.None, false), (call.Item.Call.Message.Name, HeadStart.DoubtOf(call.ToOrigin().HeadStartMs), call.IsFirst));
             shard.End(call, AttemptResult.Done());
         }
     }
@@ -119,7 +120,7 @@ public sealed class HeldCallTests
 
         _shard.Handle(Assert.Single(_shard.Plan()), Sending(Call("cards")));
 
-        Assert.Equal(isHeld ? [] : [0UL], _shard.Plan().Select(call => call.HeadStartMs));
+        Assert.Equal(isHeld ? [] : [0UL], _shard.Plan().Select(call => call.ToOrigin().HeadStartMs));
     }
 
     private static Send Held(string name) => new(Call("cards", name)) { Name = name, HeadStartMs = Doubt };

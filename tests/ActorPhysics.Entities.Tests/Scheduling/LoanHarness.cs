@@ -8,6 +8,7 @@ using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.Collections;
 using ActorPhysics.Entities.Server.Machine.Formats;
 using ActorPhysics.Entities.Server.Machine.Receipts;
+using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Entities.Server.Machine.Steps;
 using ActorPhysics.Entities.Server.Machine.Timers;
 using ActorPhysics.Entities.Server.Scheduling;
@@ -71,10 +72,10 @@ public abstract class LoanHarness
     {
         EntityType type = Build.Find(call.Key.Span)!;
         EntityRow row = shard.Machine.Tables.RowOf(call.Key.Span);
-        EntityMarks marks = MarksOf(shard, call.Key, origin);
         bool isOfRelease05 = shard.State.MachineVersion < EntityVersions.Release06;
-        WorkSource source = marks.SourceOf(origin, shard.Now) with { Firing = id, HasIds = !isOfRelease05 };
+        var source = new WorkSource(HasIds: !isOfRelease05, origin, id);
         WaitEnds ends = StepsFeature.Read(shard.Machine.Tables, call.Key);
+        ends.RewoundAt = RewindsFeature.RewoundAt(shard.Machine.Tables, PausedQueues.None, call.Key.Span);
         var services = new HandlerServices(Application: null, TimeProvider.System)
         {
             Cause = origin.TimerToken == 0 ? HandlerCause.Message : HandlerCause.Timer,
@@ -85,16 +86,7 @@ public abstract class LoanHarness
         var now = DateTimeOffset.FromUnixTimeMilliseconds((long)shard.Now);
         EntityItems items = EntityItems.Of(row, read => Task.FromResult(ItemRows.Read(shard.Machine.Tables, call.Key.Span, read)));
         var stored = new StoredState(row.State, Items: items);
-        var flow = new Flow(services.Flows, call.Key);
-        Outcome outcome = await RunInAsync(flow);
-        if (flow.HasReadTime)
-        {
-            await ClockDoubts.MarkAsync(
-                outcome, call.Message, source, type, shift => RunInAsync(new Flow(services.Flows, call.Key) { ClockShift = shift }));
-        }
-
-        KeyDoubts.Check(outcome, source, call.Key, logger: null);
-        marks.MarkSkippedPeriods(outcome, call.Message, source, type);
+        (Outcome outcome, _) = await type.RunAsync(type.IdOf(call.Key), stored, call.Message, services, now: now);
         outcome.Origin = origin;
         outcome.NextDue = call.Schedule is null ? 0 : Calendar.FindNext(call.Schedule, shard.Now);
         outcome.FitTo(shard.State.MachineVersion, row.State);
@@ -105,17 +97,5 @@ public abstract class LoanHarness
 
         var commit = new Commit { ExpectedVersion = row.Version, Version = row.Version + 1, Outcomes = { outcome } };
         Assert.Equal(Verdict.Done, shard.Apply(new EntityRequest { Key = call.Key, Commit = commit }));
-
-        async ValueTask<Outcome> RunInAsync(Flow each) =>
-            (await type.RunAsync(type.IdOf(call.Key), stored, call.Message, services with { Flow = each }, now: now)).Outcome;
-    }
-
-    private static EntityMarks MarksOf(TestShard shard, ByteString entity, Origin origin)
-    {
-        EntityTables tables = shard.Machine.Tables;
-        TimerRow? timer = origin.TimerToken == 0 ? null : TimerRows.FindAwaited(tables, entity.Span, origin);
-        LogTime now = shard.State.Time;
-        EntityMarks marks = timer is null ? default : EntityMarks.OfFiring(tables, entity.Span, timer, now);
-        return marks with { Restores = ShardHeadStarts.ReadHistory(tables, entity.Span, shard.State.MachineVersion, now) };
     }
 }

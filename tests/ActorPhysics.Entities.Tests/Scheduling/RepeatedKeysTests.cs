@@ -8,6 +8,7 @@ using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Server.Upgrade.V24;
+using ActorPhysics.Entities.Tests.Rewinds;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -21,7 +22,7 @@ public sealed class RepeatedKeysTests : LoanHarness
 {
     private const string Hourly = "0 * * * *";
 
-    private readonly TestShard _shard = new(EntityVersions.Release06);
+    private readonly TestShard _shard = new(EntityVersions.Release07);
     private readonly TestShard _earlier = new(EntityVersions.Release05);
 
     [Theory]
@@ -61,7 +62,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [InlineData(true)]
     public async Task A_step_that_a_client_has_brought_about_has_its_key_again_unless_a_client_does_so_anew(bool signsAgain)
     {
-        var source = new TestShard(EntityVersions.Release06);
+        var source = new TestShard(EntityVersions.Release07);
         Send(source, new Open(HasDelay: true), new Confirm());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);
@@ -81,7 +82,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task An_edit_that_meets_a_condition_is_new_work()
     {
-        var shard = new TestShard(EntityVersions.Release06);
+        var shard = new TestShard(EntityVersions.Release07);
         Send(shard, new Open(HasDelay: true), new Confirm());
         await RunAsync(shard, 0);
         ByteString before = shard.Machine.Tables.RowOf("loan/a"u8).State;
@@ -102,7 +103,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task A_clients_call_is_new_work_in_every_later_wait_of_a_restored_loop()
     {
-        var source = new TestShard(EntityVersions.Release06);
+        var source = new TestShard(EntityVersions.Release07);
         Send(source, new Collect());
         await RunAsync(source, 0);
         TestShard restored = source.Restore(incarnation: 8);
@@ -122,7 +123,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task A_step_has_one_key_whichever_message_of_a_request_comes_last()
     {
-        var twin = new TestShard(EntityVersions.Release06);
+        var twin = new TestShard(EntityVersions.Release07);
         Send(_shard, new Open(HasDelay: false), new Sign(), new Confirm());
         Send(twin, new Open(HasDelay: false), new Confirm(), new Note(), new Sign());
 
@@ -167,17 +168,15 @@ public sealed class RepeatedKeysTests : LoanHarness
         Assert.Equal(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(restored)));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_process_of_the_earlier_version_keeps_its_keys_in_its_later_waits_too(bool isSigned)
+    [Fact]
+    public async Task A_process_of_the_earlier_version_keeps_its_keys_in_its_later_waits_too()
     {
         var earlier = new TestShard(EntityVersions.Release05);
         Send(earlier, new Open(HasDelay: true));
         await RunAsync(earlier, 0);
-        Send(earlier, isSigned ? [new Open(HasDelay: true), new Sign(), new Confirm()] : [new Open(HasDelay: true)]);
+        Send(earlier, new Open(HasDelay: true));
         TestShard restored = earlier.Restore(incarnation: 8);
-        restored.Raise(EntityVersions.Release06);
+        restored.Raise(EntityVersions.Release07);
 
         await RunAsync(earlier, 0, HourMs);
         await RunAsync(restored, 0, HourMs);
@@ -186,60 +185,11 @@ public sealed class RepeatedKeysTests : LoanHarness
     }
 
     [Fact]
-    public async Task A_process_that_the_earlier_version_began_after_the_backup_keeps_its_keys()
-    {
-        var earlier = new TestShard(EntityVersions.Release05);
-        Send(earlier, new Open(HasDelay: true), new Sign(), new Confirm());
-        TestShard restored = earlier.Restore(incarnation: 8);
-        restored.Raise(EntityVersions.Release06);
-
-        await RunAsync(earlier, 0);
-        await RunAsync(restored, 0);
-
-        Assert.Equal(Assert.Single(ChargesOf(earlier)), Assert.Single(ChargesOf(restored)));
-        Assert.Equal((1, 1), CallsOf(restored));
-    }
-
-    [Theory]
-    [InlineData(1, Hourly, 0)]
-    [InlineData(3, Hourly, 2)]
-    [InlineData(3, "0 0-23 * * *", 3)]
-    public async Task The_calls_of_a_time_that_the_earlier_version_may_have_caught_up_on_are_held(uint hours, string cron, int held)
-    {
-        await DeclareAsync(_earlier, Hourly, catchesUp: true);
-        TestShard restored = RestoreAndUpgrade(_earlier, hours * HourMs);
-        await DeclareAsync(restored, cron, catchesUp: true);
-
-        await RunAsync(_earlier, hours * HourMs);
-        await RunAsync(restored, 0, HourMs);
-
-        Assert.Equal(ChargesOf(_earlier).First(), Assert.Single(ChargesOf(restored).Intersect(ChargesOf(_earlier))));
-        Assert.Equal((hours + 1, held), CallsOf(restored));
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(2 * HourMs)]
-    public async Task A_step_that_another_wait_of_the_earlier_version_may_have_led_to_is_held_only_after_a_restore(ulong lostMs)
-    {
-        Send(_earlier, new Open(HasDelay: true));
-        await RunAsync(_earlier, 0);
-        TestShard restored = RestoreAndUpgrade(_earlier, lostMs);
-        _earlier.Raise(EntityVersions.Release06);
-
-        await RunAsync(_earlier, HourMs);
-        await RunAsync(restored, HourMs, HourMs);
-
-        Assert.Equal((1, 0), CallsOf(_earlier));
-        Assert.Equal((1, 1), CallsOf(restored));
-    }
-
-    [Fact]
     public async Task A_process_of_the_earlier_version_has_certain_keys_from_its_first_wait_after_the_upgrade()
     {
         Send(_earlier, new Open(HasDelay: true));
         await RunAsync(_earlier, 0);
-        _earlier.Raise(EntityVersions.Release06);
+        _earlier.Raise(EntityVersions.Release07);
         Send(_earlier, new Open(HasDelay: true));
         await RunAsync(_earlier, 0);
         TestShard restored = _earlier.Restore(incarnation: 8);
@@ -252,88 +202,17 @@ public sealed class RepeatedKeysTests : LoanHarness
     }
 
     [Fact]
-    public async Task A_call_with_a_subject_that_may_first_have_run_after_the_upgrade_is_held()
+    public async Task An_imported_timer_repeats_its_key_in_another_cluster()
     {
-        Send(_earlier, new Pay("plain"), new PayAll("a"));
-        TestShard restored = RestoreAndUpgrade(_earlier);
-
-        await RunAsync(restored, 0);
-
-        Assert.Equal((2, 1), CallsOf(restored));
-    }
-
-    [Theory]
-    [InlineData(EntityVersions.Release05, 1)]
-    [InlineData(EntityVersions.Release06, 0)]
-    public async Task An_imported_timer_repeats_its_key_whichever_release_has_fired_it(int exporter, int held)
-    {
-        var source = new TestShard(exporter);
-        var timer = new TimerRow { Name = "bill", Due = TestShard.Start + 1, Message = Encode(new PayAll("a")) };
-        source.Commit("loan/a", TestShard.Setting(timer));
-        var other = new TestShard(EntityVersions.Release06, incarnation: 8);
+        _shard.Commit("loan/a", TestShard.Setting(new TimerRow { Name = "bill", Due = TestShard.Start + 1, Message = Encode(new PayAll("a")) }));
+        var other = new TestShard(EntityVersions.Release07, incarnation: 8);
         other.Wait(HourMs);
-        other.Commit("loan/a", new Outcome { PutBack = source.Export("loan/a") });
+        other.PutBack([_shard.Export("loan/a")]);
 
-        await RunAsync(source, 1);
+        await RunAsync(_shard, 1);
         await RunAsync(other, 0);
 
-        Assert.Equal(ChargesOf(source), ChargesOf(other));
-        Assert.Equal((1, held), CallsOf(other));
-    }
-
-    [Theory]
-    [InlineData(EntityVersions.Release05, 1)]
-    [InlineData(EntityVersions.Release06, 0)]
-    public async Task A_waiting_state_that_is_put_without_its_delay_repeats_its_key_or_is_held(int exporter, int held)
-    {
-        var source = new TestShard(exporter);
-        Send(source, new Postpone());
-        await RunAsync(source, 0);
-        ByteString state = source.Machine.Tables.RowOf("loan/a"u8).State;
-        var other = new TestShard(EntityVersions.Release06, incarnation: 8);
-        other.Wait(2 * HourMs);
-        Outcome put = ProcessRepair.Complete(Build.Require("loan"), "a", ByteString.Empty, state, given: null, now: default);
-        EntityRequest request = other.RequestOf("loan/a", put);
-        put.State = state;
-        other.Apply(request);
-
-        await RunAsync(source, HourMs);
-        await RunAsync(other, 0);
-
-        Assert.Equal(held == 0, ChargesOf(source).SequenceEqual(ChargesOf(other)));
-        Assert.Equal((1, held), CallsOf(other));
-    }
-
-    [Theory]
-    [InlineData(true, 2)]
-    [InlineData(false, 0)]
-    public async Task A_delay_that_ends_after_a_restore_repeats_a_step_that_its_rival_may_have_run(bool isInBackup, int held)
-    {
-        var source = new TestShard(EntityVersions.Release06);
-        Send(source, isInBackup ? new OfferRates() : new Note());
-        await RunAsync(source, 0);
-        TestShard restored = source.Restore(incarnation: 8);
-        restored.Wait(HourMs / 2);
-        Send(restored, isInBackup ? new Note() : new OfferRates());
-
-        await RunAsync(restored, 0, HourMs);
-
-        Assert.Equal((2, held), CallsOf(restored));
-    }
-
-    [Theory]
-    [InlineData("ab", 2)]
-    [InlineData("aa", 0)]
-    public async Task Repeated_calls_that_only_their_order_tells_apart_are_held(string invoices, int held)
-    {
-        Send(_shard, new PayEach(invoices), new PayAll("ab"));
-        TestShard restored = RestoreAndUpgrade(_shard);
-
-        await RunAsync(_shard, 0);
-        await RunAsync(restored, 0);
-
-        Assert.Equal((4, 0), CallsOf(_shard));
-        Assert.Equal((4, held), CallsOf(restored));
+        Assert.Equal(Assert.Single(ChargesOf(_shard)), Assert.Single(ChargesOf(other)));
     }
 
     [Fact]
@@ -355,29 +234,10 @@ public sealed class RepeatedKeysTests : LoanHarness
         }
     }
 
-    [Theory]
-    [InlineData(HourMs, true)]
-    [InlineData(3 * HourMs, false)]
-    public void Only_work_that_was_due_before_the_restore_counts_as_that_of_the_earlier_version(ulong delayMs, bool isRepeated)
-    {
-        var shard = new TestShard(EntityVersions.Release05);
-        Send(shard, new Note());
-        shard = shard.Restore(incarnation: 8);
-        shard.Wait(2 * HourMs);
-        shard.Raise(EntityVersions.Release06);
-        shard.Handle(Assert.Single(shard.Plan()), TestShard.Setting(TestShard.Timer("later", shard.Now + delayMs)));
-        shard.Wait(delayMs);
-
-        shard.Handle(Assert.Single(shard.Plan()), TestShard.Sending(TestShard.Message("loan/b")));
-
-        ulong headStart = Assert.Single(shard.Plan()).HeadStartMs;
-        Assert.Equal((isRepeated, isRepeated), (headStart > 0, HeadStart.IsLegacy(headStart)));
-    }
-
     [Fact]
     public async Task Calls_with_subjects_keep_their_keys_in_another_set_and_order()
     {
-        var twin = new TestShard(EntityVersions.Release06);
+        var twin = new TestShard(EntityVersions.Release07);
         Send(_shard, new PayAll("abc"));
         Send(twin, new PayAll("dcb"));
 
@@ -406,7 +266,7 @@ public sealed class RepeatedKeysTests : LoanHarness
     {
         TestShard restored = shard.Restore(incarnation: 8);
         restored.Wait(afterMs);
-        restored.Raise(EntityVersions.Release06);
+        restored.Raise(EntityVersions.Release07);
         return restored;
     }
 

@@ -6,6 +6,7 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.Receipts;
 using ActorPhysics.Entities.Server.Scheduling;
+using ActorPhysics.Entities.Tests.Rewinds;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
@@ -53,25 +54,30 @@ public sealed class StoredWorkTests
     }
 
     [Theory]
-    [InlineData(1000, 0, false)]
-    [InlineData(1000, 500_000, false)]
-    [InlineData(100_000, 0, true)]
-    public void A_timer_that_a_message_from_a_backup_sets_repeats_its_keys_and_knows_if_it_may_have_fired(
-        ulong delayMs, ulong periodMs, bool isCertainlyNew)
+    [InlineData(0, false)]
+    [InlineData(500_000, false)]
+    [InlineData(0, true)]
+    public void A_timer_that_a_message_from_a_backup_sets_repeats_its_keys_and_is_in_doubt_until_the_release(
+        ulong periodMs, bool isReleased)
     {
-        var original = new TestShard();
+        const ulong DelayMs = 1000;
+        var original = new TestShard(EntityVersions.Release07);
         original.Commit("plan/a", Sending(Message("plan/b")));
         TestShard restored = original.Restore(incarnation: 8);
         restored.Wait(60_000);
+        if (isReleased)
+        {
+            restored.Release();
+        }
 
         Attempt first = ChargeLater(original), again = ChargeLater(restored);
 
-        Assert.Equal((first.Item.Id, true, isCertainlyNew), (again.Item.Id, first.IsFirst, again.IsFirst));
+        Assert.Equal((first.Item.Id, true, isReleased), (again.Item.Id, first.IsFirst, again.IsFirst));
 
         Attempt ChargeLater(TestShard shard)
         {
-            shard.Handle(Assert.Single(shard.Plan()), Setting(Timer("charge", shard.Now + delayMs, periodMs)));
-            shard.Wait(delayMs);
+            shard.Handle(Assert.Single(shard.Plan()), Setting(Timer("charge", shard.Now + DelayMs, periodMs)));
+            shard.Wait(DelayMs);
             shard.Handle(Assert.Single(shard.Plan()), Sending(Call("cards")));
             return Assert.Single(shard.Plan());
         }
@@ -80,9 +86,10 @@ public sealed class StoredWorkTests
     [Fact]
     public void A_call_from_a_backup_is_cancelled_in_doubt_although_it_waits_behind_another()
     {
-        var original = new TestShard();
+        var original = new TestShard(EntityVersions.Release07);
         original.Commit("order/a", Sending(Call("cards"), new Send(Call("cards")) { Name = "old" }));
         TestShard restored = original.Restore(incarnation: 8);
+        restored.Release();
         restored.Paused = PausedQueues.All;
         restored.Commit("order/a", Sending(new Send(Call("cards")) { Name = "new" }, new Send { Cancel = "old" }, new Send { Cancel = "new" }));
 

@@ -10,6 +10,7 @@ using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Nodes.Capacity;
 using ActorPhysics.Nodes.Replicas.Capacity;
+using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
@@ -56,6 +57,9 @@ internal sealed class TestShard : INodeCapacity
     public OutboxPolicy Policy { get; set; } = new() { MostInFlight = 4 };
 
     public PausedQueues Paused { get; set; } = PausedQueues.None;
+
+    /// <summary>Nothing waits for the release of a restore unless a test says so.</summary>
+    public HoldRules Holds { get; set; } = HoldRules.None;
 
     public Pressure Pressure { get; set; }
 
@@ -122,16 +126,6 @@ internal sealed class TestShard : INodeCapacity
         return new TestShard(state, Now);
     }
 
-    /// <summary>The timers and the awaited requests of the entity's line in an export.</summary>
-    public PutBack Export(string entity)
-    {
-        ByteString key = ByteString.CopyFromUtf8(entity);
-        var headStarts = new ExportedHeadStarts(State.MachineVersion, State.Time);
-        var line = new PutBack { ReplacesTimers = true, Timers = { ExportedTimers.Read(Machine.Tables, key, headStarts) } };
-        Assert.True(ExportedRequests.TryReadAll(Machine.Tables, key, headStarts, line));
-        return line;
-    }
-
     public EntityRequest RequestOf(string entity, Outcome outcome)
     {
         outcome.Reply ??= new CallReply();
@@ -184,6 +178,7 @@ internal sealed class TestShard : INodeCapacity
             {
                 Pressure = Pressure,
                 MachineVersion = State.MachineVersion,
+                Holds = Holds,
             }), begun);
             afterStep?.Invoke();
             if (Scheduler.TakeSettlements(MaxCommandBytes) is not { } settlements)

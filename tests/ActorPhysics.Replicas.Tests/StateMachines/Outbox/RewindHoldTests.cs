@@ -6,6 +6,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Replicas.Tests.StateMachines.Handoffs;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Replicas.Tests.StateMachines.Outbox;
 
@@ -30,11 +31,14 @@ public sealed class RewindHoldTests
         Rewind(generation: 5);
         Assert.Equal(["cards", "mail"], Queues.Where(Stored.Contains));
 
-        Apply(new SetPaused("cards", IsPaused: false));
+        Release(new ReleaseRewinds { Queue = "cards" });
         _group.Restart();
         Assert.Equal(["mail"], Queues.Where(Stored.Contains));
 
         Apply(new SetPaused(Queue: null, IsPaused: false));
+        Assert.Equal(["mail"], Queues.Where(Stored.Contains));
+
+        Release(new ReleaseRewinds());
         Assert.True(Stored.IsEmpty);
     }
 
@@ -42,7 +46,7 @@ public sealed class RewindHoldTests
     public void A_second_rewind_holds_what_was_released_and_keeps_the_pauses_of_an_operator()
     {
         Rewind(generation: 5);
-        Apply(new SetPaused("cards", IsPaused: false));
+        Release(new ReleaseRewinds { Queue = "cards" });
         Apply(new SetPaused(OwedQueues.Timers, IsPaused: true));
 
         Rewind(generation: 6);
@@ -79,6 +83,9 @@ public sealed class RewindHoldTests
 
     private void Rewind(ulong generation) =>
         _group.State.BeginIncarnation(new ConfigEpoch(generation), _group.State.Incarnation);
+
+    private void Release(ReleaseRewinds order) =>
+        _group.Apply(CommandKind.ControlOutbox, OutboxControlCodec.Encode(order));
 
     private void Apply(SetPaused control) => _group.Apply(CommandKind.ControlOutbox, OutboxControlCodec.Encode(control));
 }
