@@ -27,6 +27,7 @@
     - { name: "Queries and unique values", href: guide/entities-queries.md }
     - { name: "Events and reports", href: guide/entities-events.md }
     - { name: "Erase a person's data", href: guide/entities-erasure.md }
+    - { name: Restores and put-backs, href: guide/entities-rewinds.md }
     - { name: Mistakes at compile time, href: guide/entities-analyzer.md }
     - { name: Test a service, href: guide/entities-testing.md }
     - { name: Simulate entities, href: guide/entities-simulation.md }
@@ -59,6 +60,7 @@
     - href: operations/archive-stores.md
     - href: operations/backup-encryption.md
     - href: operations/archive-upkeep.md
+    - href: operations/rewinds.md
     - href: operations/repair.md
     - href: operations/recovery.md
     - href: operations/damaged-log.md
@@ -140,6 +142,7 @@
     - href: design/events.md
     - href: design/erasure.md
     - href: design/repair.md
+    - href: design/rewinds.md
     - href: design/scheduler.md
     - href: design/delivery.md
     - href: design/actors.md
