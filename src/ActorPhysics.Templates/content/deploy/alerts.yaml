@@ -81,7 +81,7 @@ groups:
         expr: max by (job) (actorphysics_queue_paused or actorphysics_outbox_held) > 0
         for: 30m
         labels: { severity: warning }
-        annotations: { summary: "Timers or calls of {{ $labels.job }} are still paused. Run actorphysics outbox, then actorphysics outbox resume NAME or --all." }
+        annotations: { summary: "Timers or calls of {{ $labels.job }} are still paused or await a release. Run actorphysics outbox and actorphysics waiting." }
       - alert: ActorPhysicsConsumerBehind
         expr: max by (job, space, consumer) (actorphysics_consumer_lag) > 10000
         for: 10m
