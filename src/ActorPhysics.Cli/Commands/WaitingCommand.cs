@@ -1,12 +1,9 @@
 using System.CommandLine;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Outbox;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Nodes;
-using ActorPhysics.Wire.Backup;
+using ActorPhysics.Nodes.Monitoring;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -52,7 +49,8 @@ internal static class WaitingCommand
             foreach (WaitingCall call in destination)
             {
                 string mark = call.IsReleased ? " (released, and behind an earlier one)" : "";
-                Console.WriteLine(TerminalText.Escape(isJson ? JsonOf(call) : $"  {WaitingText.LineOf(call.Item)}{mark}"));
+                string line = isJson ? WaitingReport.JsonOf(call) : $"  {WaitingText.LineOf(call.Item)}{mark}";
+                Console.WriteLine(TerminalText.Escape(line));
             }
         }
 
@@ -68,11 +66,7 @@ internal static class WaitingCommand
     {
         foreach (LostPeriod lost in list.Lost)
         {
-            string what = lost.Rewind.Entities > 0 && lost.Name != "upgrade"
-                ? $"put-back {lost.Name} of {lost.Rewind.Entities} entities"
-                : lost.Name;
-            string released = lost.Rewind.Released.Count == 0 ? "" : $"; released: {string.Join(", ", lost.Rewind.Released)}";
-            yield return $"{what}: the history from {TextOf(lost.From)} to {TextOf(lost.To)} is lost{released}";
+            yield return WaitingReport.LineOf(lost);
         }
 
         if (list.Frozen > 0)
@@ -84,35 +78,6 @@ internal static class WaitingCommand
         if (list is { Lost.Count: 0, Calls.Count: 0, Frozen: 0 })
         {
             yield return "nothing waits for a release";
-        }
-    }
-
-    private static string TextOf(DateTimeOffset? time) =>
-        time is { } known ? ArchiveTime.Text(new LogTime((ulong)known.ToUnixTimeMilliseconds())) : "an unknown time";
-
-    private static string JsonOf(WaitingCall call) => new JsonObject
-    {
-        ["destination"] = call.Destination,
-        ["key"] = call.Key,
-        ["entity"] = call.Entity,
-        ["receiver"] = call.Receiver,
-        ["requestType"] = call.RequestType,
-        ["request"] = RequestOf(call),
-        ["since"] = TextOf(call.Since),
-        ["rewind"] = LostPeriod.NameOf(call.Item.Rewind),
-        ["released"] = call.IsReleased,
-    }.ToJsonString();
-
-    /// <summary>A state machine's effect may hold any bytes, which then appear as text.</summary>
-    private static JsonNode? RequestOf(WaitingCall call)
-    {
-        try
-        {
-            return call.Request is "" ? null : JsonNode.Parse(call.Request);
-        }
-        catch (JsonException)
-        {
-            return call.Request;
         }
     }
 }
