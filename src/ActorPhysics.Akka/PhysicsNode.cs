@@ -159,6 +159,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     Hosting.Configuration.NodeOptions IMonitoredNode.Options => Settings.Options;
 
+    ActorPhysicsClient IMonitoredNode.Client => Client;
+
     string? IMonitoredNode.StorageFailure => StorageFailure;
 
     /// <summary>The actor that takes <see cref="StrongWrite"/> and <see cref="GroupRead"/> for a group and answers with <see cref="OperationReply"/>.</summary>

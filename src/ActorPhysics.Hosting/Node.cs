@@ -190,6 +190,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     NodeOptions IMonitoredNode.Options => _options;
 
+    ActorPhysicsClient IMonitoredNode.Client => _client.Value;
+
     string? IMonitoredNode.StorageFailure => Completion.Exception?.InnerException?.Message;
 
     Task<string?> IMonitoredNode.GetRestartReasonAsync() => OnLoopAsync(() => Core.Replicas.RestartReason);

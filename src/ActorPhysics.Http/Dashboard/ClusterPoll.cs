@@ -77,6 +77,9 @@ internal sealed class ClusterPoll
     /// <inheritdoc cref="ClusterPanel.Entities"/>
     public EntityCounts[]? Entities { get; set; }
 
+    /// <inheritdoc cref="ClusterPanel.Rewinds"/>
+    public RewindsRow? Rewinds { get; set; }
+
     /// <summary>The slowest comes first.</summary>
     public IEnumerable<ConsumerLag> Consumers =>
         Nodes.SelectMany(node => node.Status?.Evidence?.Consumers ?? []).OrderByDescending(lag => lag.Events).DistinctBy(lag => (lag.Space, lag.Stream, lag.Consumer));

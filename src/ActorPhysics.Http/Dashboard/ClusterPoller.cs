@@ -5,10 +5,12 @@ using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Causal;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
+using WaitingPage = ActorPhysics.Wire.Protos.Entities.WaitingPage;
 
 namespace ActorPhysics.Http.Dashboard;
 
@@ -53,7 +55,25 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
         var poll = new ClusterPoll(answers, expected, started, Now, started - _last?.Ended < MaxGap ? _last : null);
         poll.Shards = poll.HasEntities ? await EntityShards.FindAsync(source, poll).ConfigureAwait(false) : null;
         poll.Entities = poll.HasEntities ? await CountEntitiesAsync(poll.Shards).ConfigureAwait(false) : [];
+        poll.Rewinds = await CountRewindsAsync(poll).ConfigureAwait(false);
         return _last = poll;
+    }
+
+    /// <summary>Reads no items. It asks only leaders that warn of their queues, as those that hold work do.</summary>
+    private async Task<RewindsRow?> CountRewindsAsync(ClusterPoll poll)
+    {
+        byte[] query = OutboxCodec.EncodeQuery(most: 0);
+        PeerAnswer[] answers = await Task.WhenAll(poll.Replicas.Select(replicas => replicas.First())
+            .Where(best => !best.Group.BacklogNotices.IsEmpty)
+            .Select(best => source.AskAsync(best.Answer.Node, best.Group.Group, RequestKind.ReadOutbox, query)))
+            .ConfigureAwait(false);
+        WaitingPage[] pages = [.. answers.Select(WaitingIn).OfType<WaitingPage>()];
+        int open = pages.SelectMany(page => page.Rewinds).DistinctBy(rewind => rewind.Id).Count();
+        long frozen = pages.Sum(page => page.Frozen);
+        return open > 0 || frozen > 0 ? new RewindsRow(open, frozen) : null;
+
+        static WaitingPage? WaitingIn(PeerAnswer answer) =>
+            answer.IsDone && OutboxPage.TryDecode(answer.Result.Span, out OutboxPage? page) ? page.Waiting : null;
     }
 
     /// <summary>Null unless every shard answers.</summary>

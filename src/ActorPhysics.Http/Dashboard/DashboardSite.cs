@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Http.Dashboard.Application;
@@ -17,17 +18,20 @@ internal sealed class DashboardSite
     private readonly ClusterSource _source;
     private readonly ClusterPoller _poller;
     private readonly ApplicationData _application;
+    private readonly WaitingData _waiting;
 
     public DashboardSite(ClusterSource source)
     {
         _source = source;
         _poller = new ClusterPoller(source, TimeProvider.System);
         _application = new ApplicationData(source, _poller);
+        _waiting = new WaitingData(() => new RewindClient(source.Client).ReadAsync(CancellationToken.None));
     }
 
     public static IReadOnlyList<string> Paths { get; } =
     [
         "/", "/cluster.json", "/group.json", "/application.json", "/search.json", "/entity.json",
+        "/waiting.json", "/waiting.jsonl",
         .. typeof(DashboardSite).Assembly.GetManifestResourceNames().Where(name => name != "index.html").Select(name => "/" + name),
     ];
 
@@ -56,6 +60,8 @@ internal sealed class DashboardSite
             "/application.json" => _application.ServeOverviewAsync(context, viewer),
             "/search.json" => _application.ServeSearchAsync(context, viewer),
             "/entity.json" => _application.ServeEntityAsync(context, viewer),
+            "/waiting.json" => _waiting.ServePageAsync(context, viewer),
+            "/waiting.jsonl" => _waiting.ServeLinesAsync(context, viewer),
             _ => ServeFileAsync(context, path == "/" ? "index.html" : path[1..]),
         };
     }
@@ -89,6 +95,7 @@ internal sealed class DashboardSite
         ClusterPanel view = poll.View with
         {
             Entities = poll.Entities is [] || viewer.FiguresRefusal is null ? poll.Entities : null,
+            Rewinds = poll.Rewinds,
             Consumers = [.. poll.Consumers.Where(lag => viewer.Roles?.Require(AccessRole.Read, lag.Space) is null)],
         };
         await context.Response.WriteAsJsonAsync(view, Views.Default.ClusterPanel, contentType: null, context.RequestAborted).ConfigureAwait(false);

@@ -42,7 +42,7 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
             : [.. page.Pending.Select(owed => RowOf(owed.Effect, givenUp: null)), .. page.Dead.Select(dead => RowOf(dead.Effect, dead.Reason))];
         EntryView? entry = histories is [] || at == LogIndex.Zero ? null : EntryOf(tree, histories, at, epoch);
         MemberRow[] members = [.. Members().OrderBy(member => member.Node, StringComparer.Ordinal)];
-        QueueRow[] queues = [.. (page?.Queues ?? []).Select(RowOf)];
+        QueueRow[] queues = page is null ? [] : [.. page.Queues.Select(queue => RowOf(queue, [page]))];
         return new GroupPanel(Newest.Ownership?.ToString(), members, [.. LinesOf(tree)], [.. notes], entry, queues, effects, effectsNote);
     }
 
@@ -116,11 +116,13 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
         return answer.IsDone && OutboxPage.TryDecode(answer.Result.Span, out OutboxPage? page) ? (page, null) : (null, $"Not shown: {answer.Detail}");
     }
 
-    public static QueueRow RowOf(QueueStatus queue)
+    /// <param name="pages">Those of the groups that the queue's figures cover.</param>
+    public static QueueRow RowOf(QueueStatus queue, OutboxPage[] pages)
     {
         var now = new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         long? ageSeconds = queue.Oldest is { } oldest ? (long)now.MillisecondsSince(oldest) / 1000 : null;
-        return new QueueRow(queue.Name, queue.Pending, queue.Dead, ageSeconds, queue.IsPaused);
+        bool awaitsRelease = Array.Exists(pages, page => page.AwaitsRelease(queue.Name));
+        return new QueueRow(queue.Name, queue.Pending, queue.Dead, ageSeconds, queue.IsPaused, awaitsRelease);
     }
 
     private static EffectRow RowOf(OutboundEffect effect, string? givenUp) => new(effect.Id.ToString(), effect.Destination, effect.OrderingKey, effect.EmittedAt.UnixMilliseconds, givenUp);

@@ -17,4 +17,7 @@ internal sealed record Viewer(AccessPolicy? Roles, string? EntitiesWithheld)
 
     /// <summary>Covers what <c>actorphysics outbox</c> shows of the entities' shards.</summary>
     public string? OutboxRefusal => Roles?.Require(AccessRole.Admin, EntityEnvelope.Name);
+
+    /// <summary>Covers what <c>actorphysics waiting</c> shows, which includes the requests of all groups.</summary>
+    public string? WaitingRefusal => Roles?.Require(AccessRole.Admin) ?? EntitiesRefusal;
 }

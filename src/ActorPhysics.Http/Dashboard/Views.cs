@@ -8,6 +8,7 @@ namespace ActorPhysics.Http.Dashboard;
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(ClusterPanel))]
 [JsonSerializable(typeof(GroupPanel))]
+[JsonSerializable(typeof(WaitingPanel))]
 internal sealed partial class Views : JsonSerializerContext;
 
 internal sealed record ClusterPanel(NodeRow[] Nodes, GroupRow[] Groups, CausalRow[] CausalSpaces, FindingRow[] Findings, string[] Checked)
@@ -20,7 +21,44 @@ internal sealed record ClusterPanel(NodeRow[] Nodes, GroupRow[] Groups, CausalRo
 
     /// <summary>Null without continuous backup.</summary>
     public ArchiveRow? Archive { get; init; }
+
+    /// <summary>Null unless a leader reports a rewind that is not released, or a frozen entity.</summary>
+    public RewindsRow? Rewinds { get; init; }
 }
+
+/// <param name="Open">How many restores and put-backs are not released.</param>
+/// <param name="Frozen">How many entities belong to imports that have not ended.</param>
+internal sealed record RewindsRow(int Open, long Frozen);
+
+/// <summary>One page of all that waits for a release.</summary>
+/// <param name="ReadAtMs">When the reading of the list began.</param>
+/// <param name="Lost">A sentence for each lost period.</param>
+/// <param name="Destinations">They cover the whole list, whatever the filter is.</param>
+/// <param name="Matches">How many calls pass the filter.</param>
+/// <param name="Page">Counts from 1.</param>
+internal sealed record WaitingPanel(
+    long ReadAtMs,
+    string[] Lost,
+    long Frozen,
+    WaitingDestination[] Destinations,
+    int Matches,
+    int Page,
+    int PageSize,
+    WaitingCallRow[] Calls);
+
+internal sealed record WaitingDestination(string Name, int Calls);
+
+/// <param name="Entity">The sender as <c>type/id</c>, or the key of the command that has emitted an effect.</param>
+/// <param name="Request">Only its beginning, if it is long.</param>
+internal sealed record WaitingCallRow(
+    string Destination,
+    string Entity,
+    string? Receiver,
+    string RequestType,
+    string Request,
+    string Key,
+    long SinceMs,
+    bool IsReleased);
 
 /// <param name="RestorePoint">The time of the last one; null if there is none.</param>
 internal sealed record ArchiveRow(string? RestorePoint, bool IsFailing);
@@ -59,7 +97,8 @@ internal sealed record GroupPanel(
     QueueRow[] Queues, EffectRow[] Effects, string? EffectsNote);
 
 /// <param name="AgeSeconds">Of the oldest pending item; null if there is none.</param>
-internal sealed record QueueRow(string Name, long Pending, long Dead, long? AgeSeconds, bool IsPaused);
+internal sealed record QueueRow(
+    string Name, long Pending, long Dead, long? AgeSeconds, bool IsPaused, bool AwaitsRelease);
 
 /// <param name="Boundaries">Trimmed, stable for reads, applied, committed, durable, appended; null if the member does not answer.</param>
 internal sealed record MemberRow(string Node, string Replica, string Role, string? Trouble, ulong[]? Boundaries);

@@ -16,6 +16,9 @@ internal abstract class ClusterSource
 {
     protected static TimeSpan Timeout => TimeSpan.FromSeconds(3);
 
+    /// <summary>For reads that must come from the leaders. Its owner closes it.</summary>
+    public abstract ActorPhysicsClient Client { get; }
+
     /// <summary>The nodes to ask first; their answers name the others.</summary>
     public abstract Task<IEnumerable<ClusterNodeStatus>> SeedsAsync();
 
@@ -34,6 +37,8 @@ internal abstract class ClusterSource
 /// <summary>Asks over the links of the node in this process.</summary>
 internal sealed class NodeSource(IMonitoredNode local) : ClusterSource
 {
+    public override ActorPhysicsClient Client => local.Client;
+
     public override Task<IEnumerable<ClusterNodeStatus>> SeedsAsync() =>
         Task.FromResult<IEnumerable<ClusterNodeStatus>>([new(local.Options.Node.Id, local.Options.OwnNode.Name, local.Options.OwnNode.Address.ToString())]);
 
@@ -54,6 +59,8 @@ internal sealed class NodeSource(IMonitoredNode local) : ClusterSource
 /// <summary>Asks as a client, with that client's roles.</summary>
 internal sealed class ClientSource(ActorPhysicsClient client) : ClusterSource
 {
+    public override ActorPhysicsClient Client => client;
+
     public override async Task<IEnumerable<ClusterNodeStatus>> SeedsAsync() =>
         (await client.SurveyAsync(Timeout, CancellationToken.None).ConfigureAwait(false))
             .Select(report => new ClusterNodeStatus(report.Status?.Node ?? default, report.Address.ToString(), report.Address.ToString()))

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Nodes.Replicas.Ports;
@@ -10,6 +11,9 @@ namespace ActorPhysics.Hosting.Monitoring;
 public interface IMonitoredNode
 {
     internal NodeOptions Options { get; }
+
+    /// <summary>A client with a node's rights, which the node closes. The caller checks roles.</summary>
+    internal ActorPhysicsClient Client { get; }
 
     /// <summary>Why the node's storage has stopped until a restart; null while it has not.</summary>
     internal string? StorageFailure => null;

@@ -104,6 +104,9 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
     /// <summary>The rewinds that are not released. Null from a node of release 0.6.0.</summary>
     internal WaitingPage? Waiting { get; init; }
 
+    /// <summary>Whether a restore or a forced recovery holds the queue, which ending a pause does not change.</summary>
+    internal bool AwaitsRelease(string queue) => Paused.AwaitsRelease(queue);
+
     /// <summary>Payloads are left out: they may be large, and are nobody's business who only asks what is late.</summary>
     public static OutboxPage Of(OutboxState outbox, int most)
     {

@@ -111,6 +111,11 @@ public sealed class DashboardAccessTests : IDisposable
             string read = await GetAsync(url, HttpStatusCode.OK, path == "application.json" ? "Label" : "secret", "reader");
             Assert.DoesNotContain("out of business", read);
         }
+
+        string waiting = $"https://127.0.0.1:{port}/waiting.json";
+        await GetAsync(waiting, HttpStatusCode.Forbidden, "lacks the role admin in the whole cluster", "reader");
+        await GetAsync(waiting, HttpStatusCode.Forbidden, "lacks the role admin in the whole cluster", "other");
+        await GetAsync(waiting, HttpStatusCode.OK, "lost", "admin");
     }
 
     [Fact]
@@ -124,7 +129,7 @@ public sealed class DashboardAccessTests : IDisposable
         await GetAsync($"{service.Url}/actorphysics/cluster.json", HttpStatusCode.Forbidden, "RequireAuthorization",
             host: "localhost");
         foreach (string path in (string[])["cluster.json?", "group.json?group=1000&", "search.json?type=parcel&",
-            "entity.json?type=parcel&id=anna&"])
+            "entity.json?type=parcel&id=anna&", "waiting.json?", "waiting.jsonl?"])
         {
             string url = $"{service.MonitoringUrl}/{path}";
             await GetAsync(url, HttpStatusCode.Forbidden, "token", host: "localhost");

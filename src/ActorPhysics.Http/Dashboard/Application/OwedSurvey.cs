@@ -40,7 +40,9 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
         return new OwedSurvey([.. pages], trouble is null ? null : $"{answers.Length - pages.Count} shard(s) are left out: {trouble}.");
     }
 
-    public Listing<QueueRow> ListQueues() => new([.. QueueStatus.Sum(pages.SelectMany(page => page.Queues)).Select(GroupReader.RowOf)], gap);
+    public Listing<QueueRow> ListQueues() => new(
+        [.. QueueStatus.Sum(pages.SelectMany(page => page.Queues)).Select(queue => GroupReader.RowOf(queue, pages))],
+        gap);
 
     public Listing<RunningRow> ListRunning()
     {

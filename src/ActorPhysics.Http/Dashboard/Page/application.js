@@ -3,7 +3,9 @@ import { barChart, lineChart, sparkline } from "./chart.js";
 import { html, render } from "./dom.js";
 import { className, deadLetterTable, entityLink, entityWithType, listing, queueName, runningTable } from "./entity-widgets.js";
 import { duration, plain } from "./text.js";
-import { badge, count, detailed, latency, linkToView, note, number, route, size, table, tile } from "./widgets.js";
+import {
+  badge, count, detailed, latency, linkToView, note, number, queueState, route, size, table, tile,
+} from "./widgets.js";
 
 const NOTABLE_DELAY_SECONDS = 60;
 
@@ -125,7 +127,7 @@ const busiestTable = rows => table(["Entity", "Share"], ["Calls, at least"], row
 /** Where calls run, an age is no warning by itself. @param {QueueRow[]} rows @param {RunningRow[]} running */
 const destinationTable = (rows, running) => table(["Destination", "State"], ["Pending", "Oldest", "Dead letters"], rows.map(queue => [
   queueName(queue.name),
-  queue.isPaused ? badge("warning", "paused") : "running",
+  queueState(queue, "warning"),
   number(queue.pending),
   queue.ageSeconds === null ? "–" : (running.some(call => call.destination === queue.name) ? duration : delay)(queue.ageSeconds),
   trouble(queue.dead, "bad"),

@@ -5,15 +5,24 @@ import { showEntity } from "./entity.js";
 import { showGroup } from "./group.js";
 import { showOverview, summary } from "./overview.js";
 import { searchedType, showSearch } from "./search.js";
+import { showRewindNotice, showWaiting } from "./waiting.js";
 import { badge, linkTo, linkToView, route } from "./widgets.js";
 
-/** @typedef {"application" | "search" | "entity" | "overview" | "group"} ViewName It is also the id of the view's element. */
+/**
+ * It is also the id of the view's element.
+ * @typedef {"application" | "search" | "entity" | "waiting" | "overview" | "group"} ViewName
+ */
 
 const [POLL_MS, TIMEOUT_MS] = [1000, 15000];
 const LOADING = "Loading…";
 
 /** Each tab has its own view first, and then the one that it leads to. @type {Record<string, ViewName[]>} */
-const TABS = { Application: ["application"], Entities: ["search", "entity"], Cluster: ["overview", "group"] };
+const TABS = {
+  Application: ["application"], Entities: ["search", "entity"], Waiting: ["waiting"], Cluster: ["overview", "group"],
+};
+
+/** These read much of every shard, so polls do not repeat them once they have a result. @type {ViewName[]} */
+const COSTLY_VIEWS = ["search", "waiting"];
 
 const live = find("live", HTMLInputElement);
 const controls = {
@@ -21,6 +30,7 @@ const controls = {
   sort: find("sort", HTMLSelectElement),
   entry: find("index", HTMLInputElement),
   prefix: find("prefix", HTMLInputElement),
+  find: find("find", HTMLInputElement),
 };
 
 /** @type {ClusterView | null} */
@@ -74,7 +84,11 @@ function showTabs() {
 /** Forgets the details of one thing before another is shown. */
 function followSubject() {
   const view = currentView();
-  const named = JSON.stringify([view, route().get("group"), route().get("id"), view === "application" ? null : route().get("type")]);
+  const type = view === "application" ? null : route().get("type");
+
+  // A release, and the end of an import, outdate the list of waiting work.
+  const rewinds = view === "waiting" ? [cluster?.rewinds?.open, Boolean(cluster?.rewinds?.frozen)] : null;
+  const named = JSON.stringify([view, route().get("group"), route().get("id"), type, rewinds]);
   if (named === subject) return;
   subject = named;
   details = LOADING;
@@ -88,20 +102,30 @@ function show() {
   const view = currentView();
   for (const name of Object.values(TABS).flat()) find(name, HTMLElement).hidden = name !== view;
   find(view, HTMLElement).classList.toggle("unavailable", typeof details === "string");
+  showRewindNotice(view === "waiting" ? null : cluster.rewinds);
   if (view === "application") showApplication(cluster, /** @type {ApplicationView | string} */ (details));
   else if (view === "search") showSearch(cluster, /** @type {SearchView | string} */ (details));
   else if (view === "entity") showEntity(/** @type {EntityView | string} */ (details));
+  else if (view === "waiting") showWaiting(/** @type {WaitingView | string} */ (details));
   else if (view === "group") showGroup(cluster, route().get("group") ?? "", /** @type {GroupView | string} */ (details));
   else showOverview(cluster);
 }
 
+/** Other pages and filters of the waiting work come from the reading that is shown. */
+const shownReading = () => currentView() === "waiting" && typeof details !== "string"
+  ? `&readAt=${/** @type {WaitingView} */ (details).readAtMs}`
+  : "";
+
 async function loadDetails() {
   const path = detailsPath();
   if (path === null) return;
-  const answer = await get(path).catch(failure => `Not available: ${reasonOf(failure).replace(/\.$/, "")}.`);
+  followSubject();
+  const asked = subject;
+  const answer = await get(path + shownReading())
+    .catch(failure => `Not available: ${reasonOf(failure).replace(/\.$/, "")}.`);
   if (path !== detailsPath()) return;
   followSubject();
-  details = answer;
+  if (subject === asked) details = answer;
 }
 
 async function poll() {
@@ -109,9 +133,9 @@ async function poll() {
     if (cluster && (!live.checked || document.hidden)) return;
     const loading = get("cluster.json").then(answer => cluster = /** @type {ClusterView} */ (answer));
 
-    // The first answer decides which view opens. A search reads every shard, so it is not repeated once it has a result.
+    // The first answer decides which view opens.
     if (!cluster) await loading;
-    const isSettled = currentView() === "search" && typeof details !== "string";
+    const isSettled = COSTLY_VIEWS.includes(currentView()) && typeof details !== "string";
     const [latest] = await Promise.all([loading, isSettled ? null : loadDetails()]);
     updated = ` This is the state at ${new Date().toLocaleTimeString()}.`;
     render("alert");
@@ -142,6 +166,10 @@ for (const [key, control] of Object.entries(controls)) {
     navigate();
   });
 }
+find("read-again", HTMLButtonElement).addEventListener("click", () => {
+  details = LOADING;
+  navigate();
+});
 addEventListener("hashchange", () => {
   navigate();
   if (currentView() === "application") scrollTo(0, 0);

@@ -1,7 +1,9 @@
 /** @import { Child } from "./dom.js" */
 import { html, render } from "./dom.js";
 import { drawTree } from "./tree.js";
-import { badge, count, detailed, diagnosis, latency, linkTo, note, number, stateBadge, table, tile } from "./widgets.js";
+import {
+  badge, count, detailed, diagnosis, latency, linkTo, note, number, queueState, stateBadge, table, tile,
+} from "./widgets.js";
 
 const BOUNDARIES = ["Trimmed", "Stable", "Applied", "Committed", "Durable", "Appended"];
 const WITHOUT_CERTIFICATE = {
@@ -54,7 +56,7 @@ const members = rows => table(["Member", "Role"], BOUNDARIES, rows.map(({ node, 
 /** @param {QueueRow[]} rows */
 const queues = rows => table(["Queue", "State"], ["Pending", "Oldest, in seconds", "Dead letters"], rows.map(queue => [
   queue.name,
-  queue.isPaused ? badge("bad", "paused") : "running",
+  queueState(queue, "bad"),
   number(queue.pending), number(queue.ageSeconds), number(queue.dead),
 ]));
 

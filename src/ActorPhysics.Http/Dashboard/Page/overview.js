@@ -1,5 +1,7 @@
 import { html, render } from "./dom.js";
-import { badge, count, detailed, diagnosis, latency, linkTo, note, number, route, size, stateBadge, table, tile } from "./widgets.js";
+import {
+  badge, count, detailed, diagnosis, latency, linkTo, note, number, pager, route, size, stateBadge, table, tile,
+} from "./widgets.js";
 
 const PAGE_SIZE = 25;
 const MAX_CONSUMERS = 10;
@@ -26,11 +28,12 @@ const isDegraded = space => space.running < space.members || space.unreachable.l
 const worstLatency = groups => latency(max(groups.filter(group => group.writes), "latencyMs"));
 
 /** @param {ClusterView} cluster */
-export function summary({ nodes, groups, causalSpaces, findings }) {
+export function summary({ nodes, groups, causalSpaces, findings, rewinds }) {
   const worst = worstState(groups);
   if (nodes.every(node => node.trouble !== null)) return badge("bad", "no node answers");
   if (SEVERITY[worst] > SEVERITY.degraded) return badge("bad", "unhealthy");
   if (worst !== "ok" || causalSpaces.some(isDegraded) || nodes.some(node => node.trouble !== null)) return badge("warning", "degraded");
+  if (rewinds) return badge("warning", "degraded");
   return findings.length ? badge("warning", count(findings.length, "finding")) : badge("good", "healthy");
 }
 
@@ -100,9 +103,5 @@ function showGroups(groups) {
     number(group.lag), number(group.writes), number(group.reads), latency(group.latencyMs), number(group.effectsOwed),
   ]);
   render("groups", rows.length ? table(["Group", "State", "Leader"], ["Members", "Lag", "Writes/s", "Reads/s", "Latency", "Effects"], rows) : note("No group matches."));
-  render("pager", ...pages < 2 ? [] : [
-    html("a", page > 1 ? { href: linkTo({ page: page - 1 }) } : {}, "Previous"),
-    `${number(first + 1)}–${number(first + rows.length)} of ${number(matches.length)}`,
-    html("a", page < pages ? { href: linkTo({ page: page + 1 }) } : {}, "Next"),
-  ]);
+  render("pager", ...pager(page, PAGE_SIZE, matches.length));
 }

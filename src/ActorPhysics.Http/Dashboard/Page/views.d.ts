@@ -9,7 +9,9 @@ interface ClusterView {
   entities: EntityCounts[] | null;
   consumers: ConsumerLag[];
   archive: ArchiveRow | null;
+  rewinds: RewindsRow | null;
 }
+interface RewindsRow { open: number; frozen: number }
 interface ArchiveRow { restorePoint: string | null; isFailing: boolean }
 interface ConsumerLag { space: string; stream: string; consumer: string; events: number }
 interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }
@@ -45,6 +47,28 @@ interface GroupRow {
   deadLetters: number | null;
 }
 
+interface WaitingView {
+  readAtMs: number;
+  lost: string[];
+  frozen: number;
+  destinations: WaitingDestination[];
+  matches: number;
+  page: number;
+  pageSize: number;
+  calls: WaitingCallRow[];
+}
+interface WaitingDestination { name: string; calls: number }
+interface WaitingCallRow {
+  destination: string;
+  entity: string;
+  receiver: string | null;
+  requestType: string;
+  request: string;
+  key: string;
+  sinceMs: number;
+  isReleased: boolean;
+}
+
 interface GroupView {
   keys: string | null;
   members: MemberRow[];
@@ -56,7 +80,14 @@ interface GroupView {
   queues: QueueRow[];
 }
 interface MemberRow { node: string; replica: string; role: string; trouble: string | null; boundaries: number[] | null }
-interface QueueRow { name: string; pending: number; dead: number; ageSeconds: number | null; isPaused: boolean }
+interface QueueRow {
+  name: string;
+  pending: number;
+  dead: number;
+  ageSeconds: number | null;
+  isPaused: boolean;
+  awaitsRelease: boolean;
+}
 interface EffectRow { id: string; destination: string; key: string; emittedAtMs: number; givenUp: string | null }
 
 type Fate = "committed" | "uncommitted" | "pruned" | "unknown";

@@ -44,6 +44,23 @@ export const badge = (level, text) => html("span", { class: `badge ${level}` }, 
 /** @param {GroupState} state */
 export const stateBadge = state => badge(state === "ok" ? "good" : state === "degraded" ? "warning" : "bad", state);
 
+/** @param {QueueRow} queue @param {"warning" | "bad"} level */
+export function queueState({ isPaused, awaitsRelease }, level) {
+  if (awaitsRelease) return html("a", { href: linkToView("waiting") }, badge(level, "awaits a release"));
+  return isPaused ? badge(level, "paused") : "running";
+}
+
+/**
+ * The links between the pages of a table; none if it has only one.
+ * @param {number} page It counts from 1. @param {number} pageSize @param {number} rows Of all pages.
+ * @returns {Child[]}
+ */
+export const pager = (page, pageSize, rows) => rows <= pageSize ? [] : [
+  html("a", page > 1 ? { href: linkTo({ page: page - 1 }) } : {}, "Previous"),
+  `${number((page - 1) * pageSize + 1)}–${number(Math.min(page * pageSize, rows))} of ${number(rows)}`,
+  html("a", page * pageSize < rows ? { href: linkTo({ page: page + 1 }) } : {}, "Next"),
+];
+
 /** @param {string} text */
 export const note = text => html("p", { class: "note" }, text);
 
