@@ -22,6 +22,7 @@ public enum ChargeStatus { Pending, Succeeded, Failed, NeverReceived, Refunded }
 public static class Provider
 {
     public const string Payments = "payments";
+    public const string Lookups = "lookups";
     public const string Mails = "mails";
 
     private static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
@@ -33,7 +34,12 @@ public static class Provider
         effects.AddHttpService<NewCharge, ChargeReport>(Payments, new() { Client = Connect, Json = Json, Path = _ => $"charges" });
         effects.AddHttpService<NewRefund, ChargeReport>(Payments, new() { Client = Connect, Json = Json, Path = _ => $"refunds" });
         effects.AddHttpService<FindCharge, ChargeReport>(
-            Payments, new() { Client = Connect, Json = Json, Method = HttpMethod.Get, Path = find => $"charges/{find.Reference}" });
+            Lookups,
+            new() { Client = Connect, Json = Json, Method = HttpMethod.Get, Path = it => $"charges/{it.Reference}" });
         effects.AddHttpService<Mail>(Mails, new() { Client = Connect, Json = Json, Path = _ => $"mails" });
+
+        // After a restore or a put-back, payments wait for an operator. A second lookup or mail does no harm.
+        var safeToRepeat = new DestinationPolicy { AfterRewind = AfterRewind.Send };
+        effects.SetPolicy(Lookups, safeToRepeat).SetPolicy(Mails, safeToRepeat);
     }
 }

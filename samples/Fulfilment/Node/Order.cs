@@ -6,12 +6,14 @@ namespace ActorPhysics.Samples.Fulfilment;
 internal sealed class Order : Process<OrderState>
 {
     private const int MaximumLines = 100;
+    private const int MaximumIdLength = 200;
 
     private static readonly TimeSpan ReservationTimeout = TimeSpan.FromMinutes(5);
 
     public void Handle(Place place)
     {
         Require(!Exists, "The order is already placed.");
+        Require(FitsInKeys(Id), $"An order's id has up to {MaximumIdLength} ASCII characters, and no spaces.");
         Require(place.Lines.Count is > 0 and <= MaximumLines, $"An order has 1 to {MaximumLines} lines.");
         Require(place.Lines.DistinctBy(line => line.Article).Count() == place.Lines.Count, "An article may be in one line only.");
         Require(place.ApprovalWindow > TimeSpan.Zero, "The approval window must be positive.");
@@ -61,6 +63,13 @@ internal sealed class Order : Process<OrderState>
         }
     }
 
+    /// <summary>The id becomes a part of the idempotency keys of the order's payments.</summary>
+    private static bool FitsInKeys(string id) =>
+        id.Length <= MaximumIdLength && id.All(each => each is >= '!' and <= '~');
+
+    /// <summary>A key that names the order is the same after a restore or a put-back.</summary>
+    private CallOptions KeyFor(string payment) => new() { IdempotencyKey = $"{payment}:{Id}" };
+
     private Step Reserving()
     {
         this.AskAll<Article, Reserve>(State.Lines.Select(line => (Tenant.IdOf(line.Article), new Reserve(Id, line.Count))), ReservationTimeout);
@@ -69,7 +78,8 @@ internal sealed class Order : Process<OrderState>
 
     private bool IsReserved() => State.IsReserved;
 
-    private Step Charging() => Call(Payments.Destination, new Charge(Id, State.Card, State.Cents), then: Charged);
+    private Step Charging() =>
+        Call(Payments.Destination, new Charge(Id, State.Card, State.Cents), then: Charged, KeyFor("charge"));
 
     private Step Charged(Answer<Charge, Payment> charge)
     {
@@ -88,7 +98,7 @@ internal sealed class Order : Process<OrderState>
     private Step Refunding()
     {
         this.Record(new ApprovalMissed());
-        return Call(Payments.Destination, new Refund(State.PaymentId!), then: Refunded);
+        return Call(Payments.Destination, new Refund(State.PaymentId!), then: Refunded, KeyFor("refund"));
     }
 
     private Step Refunded(Answer<Refund, Payment> refund) => refund.Failure is null ? Cancel("not_approved") : Escalate(refund.Failure);

@@ -22,9 +22,9 @@ internal sealed class BillingHost : IAsyncDisposable
             .UseActorPhysicsInMemory(_clock)
             .RequireNodeParity()
             .ReplaceDestinations(effects => effects
-                .AddService<NewCharge, ChargeReport>(Provider.Payments, (charge, _, _) => Task.FromResult(Charge(charge)))
-                .AddService<FindCharge, ChargeReport>(Provider.Payments, (find, _, _) => Task.FromResult(Find(find.Reference)))
-                .AddService<NewRefund, ChargeReport>(Provider.Payments, (refund, _, _) => Task.FromResult(Refund(refund.Reference)))
+                .AddService<NewCharge, ChargeReport>(Provider.Payments, ChargeAsync)
+                .AddService<FindCharge, ChargeReport>(Provider.Lookups, (find, _, _) => Task.FromResult(Find(find)))
+                .AddService<NewRefund, ChargeReport>(Provider.Payments, RefundAsync)
                 .AddService<Mail>(Provider.Mails, (_, _, _) => Task.CompletedTask))));
         Http = app.CreateClient();
         _services = app.Services;
@@ -35,6 +35,9 @@ internal sealed class BillingHost : IAsyncDisposable
     public ConcurrentQueue<(int Day, NewCharge Request)> Charges { get; } = [];
 
     public ConcurrentQueue<string> Refunds { get; } = [];
+
+    /// <summary>The idempotency keys of the charges and refunds.</summary>
+    public ConcurrentQueue<string> Keys { get; } = [];
 
     public Task SubscribeAsync(string name, ChargeStatus card, byte trialDays = 0) =>
         PostAsync($"/customers/{name}", new Subscribe(name, $"{name}@example.com", "NL", "basic", card.ToString(), trialDays));
@@ -59,18 +62,23 @@ internal sealed class BillingHost : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _factory.DisposeAsync();
 
-    private ChargeReport Charge(NewCharge charge)
+    private Task<ChargeReport> ChargeAsync(NewCharge charge, string key, CancellationToken _)
     {
+        Keys.Enqueue(key);
         Charges.Enqueue((_clock.GetUtcNow().Day, charge));
-        return new(charge.Reference, ChargeStatus.Pending);
+        return Task.FromResult(new ChargeReport(charge.Reference, ChargeStatus.Pending));
     }
 
-    private ChargeReport Find(string reference) =>
-        new(reference, Enum.Parse<ChargeStatus>(Charges.Single(charge => charge.Request.Reference == reference).Request.Card));
-
-    private ChargeReport Refund(string reference)
+    private ChargeReport Find(FindCharge find)
     {
-        Refunds.Enqueue(reference);
-        return new(reference, ChargeStatus.Refunded);
+        NewCharge charge = Charges.Select(each => each.Request).Single(each => each.Reference == find.Reference);
+        return new(charge.Reference, Enum.Parse<ChargeStatus>(charge.Card));
+    }
+
+    private Task<ChargeReport> RefundAsync(NewRefund refund, string key, CancellationToken _)
+    {
+        Keys.Enqueue(key);
+        Refunds.Enqueue(refund.Reference);
+        return Task.FromResult(new ChargeReport(refund.Reference, ChargeStatus.Refunded));
     }
 }

@@ -80,6 +80,7 @@ public sealed class BillingTests
         await host.PostAsync("/webhook", success);
 
         Assert.Equal([success.Reference], host.Refunds);
+        Assert.Equal(["charge:1:Ida.2030-03", "refund:1:Ida.2030-03"], host.Keys);
         Assert.Equal("Voided", (await host.GetAsync<InvoiceState>(IdasInvoice)).Step);
         Assert.Empty(await host.GetAsync<JsonArray>("/support/overdue"));
     }
@@ -93,6 +94,16 @@ public sealed class BillingTests
         await host.PostAsync("/invoice-runs/again", new StartJob<BillMonth>(new("2030-03")));
 
         Assert.Equal(["1:Ida.2030-03", "1:Ida.2030-04"], host.Charges.Select(charge => charge.Request.Reference).Order());
+    }
+
+    [Fact]
+    public async Task An_id_that_fits_in_no_idempotency_key_is_refused()
+    {
+        await using var host = new BillingHost();
+
+        var refusal =
+            await Assert.ThrowsAsync<HttpRequestException>(() => host.SubscribeAsync("Zoë", ChargeStatus.Succeeded));
+        Assert.Equal(HttpStatusCode.Conflict, refusal.StatusCode);
     }
 
     [Fact]

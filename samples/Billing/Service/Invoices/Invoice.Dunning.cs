@@ -28,7 +28,10 @@ public sealed partial class Invoice
     private Step Charge()
     {
         State.BeginAttempt(Now);
-        return Call(Provider.Payments, new NewCharge(Reference, State.Card, State.Cents), then: Submitted, new() { Name = ChargeCall });
+
+        // The key names the invoice and the attempt, so it is the same after a restore or a put-back.
+        var options = new CallOptions { IdempotencyKey = $"charge:{Reference}", Name = ChargeCall };
+        return Call(Provider.Payments, new NewCharge(Reference, State.Card, State.Cents), then: Submitted, options);
     }
 
     private Step Submitted(Answer<NewCharge, ChargeReport> answer) => GoTo(answer.Failure is null || answer.IsInDoubt ? AwaitResult : Decide);
@@ -37,7 +40,7 @@ public sealed partial class Invoice
 
     private bool HasResult() => State.Result != ChargeStatus.Pending;
 
-    private Step Poll() => Call(Provider.Payments, new FindCharge(Reference), then: Polled);
+    private Step Poll() => Call(Provider.Lookups, new FindCharge(Reference), then: Polled);
 
     private Step Polled(Answer<FindCharge, ChargeReport> answer)
     {
@@ -53,7 +56,8 @@ public sealed partial class Invoice
 
     private bool HasChanged() => !State.IsCardTried || State.IsVoided;
 
-    private Step Refund() => Call(Provider.Payments, new NewRefund(Reference), then: Refunding);
+    private Step Refund() => Call(
+        Provider.Payments, new NewRefund(Reference), then: Refunding, new() { IdempotencyKey = $"refund:{Reference}" });
 
     private Step Refunding(Answer<NewRefund, ChargeReport> answer) =>
         answer.Failure is null ? GoTo(Voided) : After(settings.Day, then: Refund).OverdueAfter(TimeSpan.Zero);
