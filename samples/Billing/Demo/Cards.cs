@@ -11,7 +11,4 @@ internal static class Cards
 
     /// <summary>The charge is pending until <see cref="MockProvider.SettleSlowCharges"/>, and has no webhook.</summary>
     public const string Slow = "slow";
-
-    /// <summary>The request gets no reply until <see cref="MockProvider.AnswerHangingCharges"/>.</summary>
-    public const string Hanging = "hanging";
 }

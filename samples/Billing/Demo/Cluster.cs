@@ -1,9 +1,6 @@
 using System.Text.Json;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
-using ActorPhysics.Client.Control;
-using ActorPhysics.Client.Outbox;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Testing;
 
@@ -39,7 +36,10 @@ internal sealed class Cluster : IDisposable
 
     public string ProviderUrl { get; } = $"http://{FindAddresses(1)[0]}/";
 
-    private string BackupPath => Path.Combine(_folder, "billing.backup");
+    public string BackupPath => Path.Combine(_folder, "billing.backup");
+
+    /// <summary>The value of the command line's <c>--nodes</c>.</summary>
+    public string ClientAddresses => string.Join(',', _clientAddresses);
 
     public string UrlOf(int node) => $"http://{_webAddresses[node - 1]}";
 
@@ -64,25 +64,26 @@ internal sealed class Cluster : IDisposable
         await BackupFile.SaveAsync(BackupPath, file => new BackupClient(client).WriteAsync(file, progress: null, cancellation));
     }
 
-    /// <summary>Unpacks the backup once, as <c>actorphysics restore</c> does, and starts each node on empty storage with its own copy.</summary>
-    public Task RestoreAsync(string build)
+    /// <summary>Unpacks the backup once, as <c>actorphysics restore</c> does, and copies it for each node.</summary>
+    /// <remarks>From now on the nodes start on other storage, which is empty.</remarks>
+    public void UnpackBackup()
     {
         string unpacked = Path.Combine(_folder, "unpacked");
         BackupFile.RestoreWithErased(BackupPath, unpacked);
         Array.ForEach(Nodes, node => CopyFolder(unpacked, RestoreFolderOf(node)));
         _isRestored = true;
-        return StartAllAsync(build);
     }
 
-    /// <summary>Does what <c>actorphysics outbox resume --all</c> does.</summary>
-    public async Task ReleaseCallsAsync(CancellationToken cancellation)
+    public Task<ActorPhysicsClient> ConnectAsync(CancellationToken cancellation)
     {
-        await using ActorPhysicsClient client = await ConnectAsync(cancellation);
-        var entities = await new ControlClient(client).DescribeAsync("entities", cancellation);
-        foreach (GroupId group in entities!.Map.Shards.Select(shard => shard.Group))
+        var patience = TimeSpan.FromMinutes(1);
+        var options = new ClientOptions
         {
-            await new OutboxClient(client, group).ResumeAsync(queue: null, cancellation);
-        }
+            Nodes = [.. _clientAddresses.Select(NodeAddress.Parse)],
+            ConnectTimeout = patience,
+            RequestTimeout = patience,
+        };
+        return ActorPhysicsClient.ConnectAsync(options, cancellation);
     }
 
     public Task PostAsync(string path, object? body = null) => SendAsync(HttpMethod.Post, path, body);
@@ -108,18 +109,6 @@ internal sealed class Cluster : IDisposable
         }
     }
 
-    private Task<ActorPhysicsClient> ConnectAsync(CancellationToken cancellation)
-    {
-        var patience = TimeSpan.FromMinutes(1);
-        var options = new ClientOptions
-        {
-            Nodes = [.. _clientAddresses.Select(NodeAddress.Parse)],
-            ConnectTimeout = patience,
-            RequestTimeout = patience,
-        };
-        return ActorPhysicsClient.ConnectAsync(options, cancellation);
-    }
-
     private string RestoreFolderOf(int node) => Path.Combine(_folder, $"unpacked-{node}");
 
     private string[] StorageOptionsOf(int node) => _isRestored
@@ -143,7 +132,7 @@ internal sealed class Cluster : IDisposable
             .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
             $"--Billing:Provider={ProviderUrl}",
             "--Billing:Day=00:00:00.4",
-            "--Billing:PollInterval=00:00:02",
+            "--Billing:PollInterval=00:00:01",
         ]);
         await _http.SendAsync(HttpMethod.Get, () => $"{UrlOf(node)}/readyz", body: null);
     }

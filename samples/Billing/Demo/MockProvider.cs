@@ -7,30 +7,28 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Samples.Billing.Demo;
 
-/// <summary>Books each request once for each idempotency key, so a repeat under a new key shows in the audit.</summary>
+/// <summary>Books each request once for each idempotency key that it knows, so any other repeat shows.</summary>
 internal sealed class MockProvider(Cluster cluster)
 {
     private const string Key = "Idempotency-Key";
 
-    private readonly ConcurrentDictionary<string, NewCharge> _charges = new();
     private readonly ConcurrentDictionary<string, NewRefund> _refunds = new();
     private readonly ConcurrentDictionary<string, Mail> _mails = new();
-    private readonly ConcurrentQueue<NewCharge> _repeats = new();
-    private readonly TaskCompletionSource _mayAnswer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _chargeRequests;
     private volatile bool _hasSettledSlowCharges;
 
-    public IEnumerable<NewCharge> Charges => _charges.Values;
+    public ChargeBook Book { get; } = new();
 
-    /// <summary>The requests that came under a known key, and so charged nothing.</summary>
-    public IReadOnlyCollection<NewCharge> Repeats => _repeats;
+    public IEnumerable<NewCharge> Charges => Book.Statement.Select(booking => booking.Charge);
+
+    /// <summary>How many requests for a charge have arrived, whatever has become of them.</summary>
+    public int ChargeRequests => Volatile.Read(ref _chargeRequests);
 
     public IEnumerable<NewRefund> Refunds => _refunds.Values;
 
     public IEnumerable<string> FinalNotices => _mails.Values.Where(mail => mail.Subject == "Final notice").Select(mail => mail.Customer);
 
     public void SettleSlowCharges() => _hasSettledSlowCharges = true;
-
-    public void AnswerHangingCharges() => _mayAnswer.SetResult();
 
     public async Task<WebApplication> StartAsync()
     {
@@ -50,17 +48,14 @@ internal sealed class MockProvider(Cluster cluster)
         return app;
     }
 
-    private async Task<ChargeReport> ChargeAsync([FromHeader(Name = Key)] string key, NewCharge charge)
+    private async Task<ChargeReport> ChargeAsync(
+        [FromHeader(Name = Key)] string key, NewCharge charge, CancellationToken aborted)
     {
-        bool isNew = _charges.TryAdd(key, charge);
-        if (!isNew)
+        Interlocked.Increment(ref _chargeRequests);
+        bool isNew;
+        while (!Book.TryBook(key, charge, out isNew))
         {
-            _repeats.Enqueue(charge);
-        }
-
-        if (charge.Card == Cards.Hanging)
-        {
-            await _mayAnswer.Task;
+            await Task.Delay(100, aborted);
         }
 
         Task webhooks = isNew ? SendWebhooksAsync(charge) : Task.CompletedTask;

@@ -2,19 +2,22 @@ using ActorPhysics.Entities.Jobs;
 
 namespace ActorPhysics.Samples.Billing.Demo;
 
-/// <summary>Bills four groups of customers through a deployment, its rollback, a second deployment and a restore.</summary>
-internal sealed class Scenario(Cluster cluster, MockProvider provider, CancellationToken cancellation)
+/// <summary>Bills four groups of customers through deployments, a rollback, a restore and a put-back.</summary>
+internal sealed class Scenario(Cast cast, Cluster cluster, MockProvider provider, CancellationToken cancellation)
 {
-    // Some jobs are slow, so that the kills and the backup fall into them.
-    private const int SlowRatePerSecond = 10;
+    private readonly Audit _audit = new(cast, cluster, provider, new Checklist(cancellation));
+    private readonly Operator _operator = new(cluster, cancellation);
 
-    private readonly Audit _audit = new(cluster, provider, new Checklist(cancellation));
+    // Some jobs are slow, so that the kills and the backup fall into them.
+    private int SlowRatePerSecond => 10 * cast.Size;
+
+    private int FifthOfRun => cast.BackedUp.Length / 5;
 
     public async Task<bool> RunAsync()
     {
         Console.WriteLine($"Starting three nodes. Follow the invoices at {cluster.UrlOf(2)}");
         await cluster.StartAllAsync(Cluster.FirstBuild);
-        await SubscribeAsync(Cast.Credited);
+        await SubscribeAsync(cast.Credited);
 
         Console.WriteLine("Giving a credit and billing a month, while each node is killed and comes back as the next build.");
         await cluster.PostAsync("/credit-runs/apology", new StartJob<AddCredit>(new(Cast.CreditCents), SlowRatePerSecond));
@@ -30,7 +33,7 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
         cluster.KillAll();
         await cluster.StartAllAsync(Cluster.FirstBuild);
         await cluster.PostAsync($"/invoices/{Cast.Transfer.Invoice}/transfer");
-        await SubscribeAsync(Cast.Latecomers);
+        await SubscribeAsync(cast.Latecomers);
         await BillAsync("latecomers");
         await _audit.CheckRollbackAsync();
         await cluster.PostAsync($"/customers/{Cast.NewCard.Id}/card", new ReplaceCard(Cards.Good));
@@ -40,17 +43,16 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
         await cluster.RollOutAsync(Cluster.NextBuild);
         await _audit.CheckDeploymentAsync();
 
-        Console.WriteLine("Taking a backup in the middle of a billing run, which then charges the other cards.");
-        await BackUpDuringRunAsync();
+        Console.WriteLine("Taking a backup in the middle of a billing run, which then charges most other cards.");
+        Subscriber pending = await BackUpDuringRunAsync();
+        await LoseHistoryAsync();
 
         Console.WriteLine("Killing all nodes, and restoring the backup on empty disks.");
-        cluster.KillAll();
-        int repeatsBeforeRestore = provider.Repeats.Count;
-        await cluster.RestoreAsync(Cluster.NextBuild);
+        await RestoreAsync();
 
-        Console.WriteLine("Releasing the calls that the restore holds. The provider still knows their keys.");
-        await cluster.ReleaseCallsAsync(cancellation);
-        return await _audit.CheckEndAsync(repeatsBeforeRestore);
+        Console.WriteLine($"Cancelling the subscription of {pending.Id} by mistake, and putting that customer back.");
+        await PutBackAsync(pending);
+        return await _audit.CheckEndAsync();
     }
 
     private Task SubscribeAsync(Subscriber[] subscribers) => Parallel.ForEachAsync(subscribers, cancellation, async (each, _) =>
@@ -61,7 +63,8 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
 
     private async Task BillAfterCreditAsync()
     {
-        await UntilAsync(async () => await cluster.GetAsync<int>("/support/customers-with-credit/NL") == Cast.Credited.Length);
+        await UntilAsync(async () =>
+            await cluster.GetAsync<int>("/support/customers-with-credit/NL") == cast.Credited.Length);
         await BillAsync("credited", SlowRatePerSecond);
     }
 
@@ -72,19 +75,66 @@ internal sealed class Scenario(Cluster cluster, MockProvider provider, Cancellat
         provider.SettleSlowCharges();
     }
 
-    private async Task BackUpDuringRunAsync()
+    /// <summary>Returns a customer whose charge is pending in the backup.</summary>
+    private async Task<Subscriber> BackUpDuringRunAsync()
     {
-        await SubscribeAsync(Cast.BackedUp);
-        await BillAsync("backed-up", SlowRatePerSecond);
+        await SubscribeAsync(cast.BackedUp);
 
-        // The hanging charge keeps the billing unfinished, however long the backup takes.
-        await UntilAsync(() => provider.Charges.Any(charge => charge.Card == Cards.Hanging));
+        // The provider's limit keeps the billing unfinished, however long the backup takes.
+        provider.Book.LimitTo(FifthOfRun);
+        await BillAsync("backed-up", 2 * SlowRatePerSecond);
+        await UntilAsync(() => provider.Book.TurnedAway is not null);
         await cluster.BackUpAsync(cancellation);
-        provider.AnswerHangingCharges();
+        return cast.BackedUp.Single(each => each.Invoice == Invoice.IdIn(provider.Book.TurnedAway!.Reference));
+    }
+
+    private async Task LoseHistoryAsync()
+    {
+        provider.Book.LimitTo(3 * FifthOfRun);
         await Task.WhenAll(Cast.Lost.Select(id =>
             cluster.PostAsync($"/customers/{id}", new Subscribe(id, $"{id}@example.com", "NL", Cast.Plan, Cards.Good, TrialDays: 180))));
-        await UntilAsync(() => Cast.BackedUp.All(each => provider.Charges.Any(charge => Invoice.IdIn(charge.Reference) == each.Invoice)));
+        await UntilAsync(() => provider.Book.TurnedAway is not null);
     }
+
+    private async Task RestoreAsync()
+    {
+        cluster.KillAll();
+        cluster.UnpackBackup();
+
+        // The outage lasts so long that the provider forgets two thirds of the keys of the lost period.
+        provider.Book.ForgetKeys(exceptNewest: FifthOfRun);
+        int requests = provider.ChargeRequests;
+        await cluster.StartAllAsync(Cluster.NextBuild);
+        provider.Book.LimitTo(more: null);
+
+        // The run goes on from the backup. A charge that came after the release would be compared with nothing.
+        await UntilAsync(async () => (await ReadStepsAsync()).Where(step => step.Key != "TakeNumber")
+            .Sum(step => step.Value) == cast.All.Length);
+        await CompareAndReleaseAsync(requests, comparison => _audit.CheckRestore(comparison, FifthOfRun));
+        await _audit.CheckInvoicesAsync();
+    }
+
+    private async Task PutBackAsync(Subscriber customer)
+    {
+        await cluster.PostAsync($"/customers/{customer.Id}/cancellation");
+        provider.Book.ForgetKeys(exceptNewest: 0);
+        int requests = provider.ChargeRequests;
+        await _operator.PutBackAsync(customer.Id);
+        await CompareAndReleaseAsync(requests, comparison => _audit.CheckPutBack(comparison, customer));
+    }
+
+    private async Task CompareAndReleaseAsync(int requestsBeforeRewind, Action<Comparison> check)
+    {
+        Comparison found = await _operator.CompareAsync(provider.Book.Statement);
+        Console.WriteLine($"Dropped {found.Dropped.Length} waiting charge(s) whose keys the provider has forgotten. "
+            + $"Releasing {found.Known.Length} whose keys it knows, and {found.New.Length} that it has not booked.");
+        check(found);
+        _audit.CheckNoChargeSince(requestsBeforeRewind);
+        await _operator.ReleaseAsync();
+    }
+
+    private Task<Dictionary<string, int>> ReadStepsAsync() =>
+        cluster.GetAsync<Dictionary<string, int>>($"/support/steps/{Cast.Month}");
 
     private Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
 
