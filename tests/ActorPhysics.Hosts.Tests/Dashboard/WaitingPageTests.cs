@@ -48,10 +48,11 @@ public sealed class WaitingPageTests(Browser browser) : IClassFixture<Browser>, 
 
         CliResult command = await cluster.RunAsync("waiting", "--json");
         Assert.Equal(Parcels + 1, command.Output.Count('\n'));
-        Assert.Equal(command.Output, await _http.GetStringAsync($"{site}/waiting.jsonl"));
+        Assert.Equal(command.Output, await _http.GetStringAsync($"{site}/waiting.jsonl", CancellationToken.None));
         foreach (string path in (string[])["waiting.json", "waiting.jsonl"])
         {
-            using HttpResponseMessage response = await _http.GetAsync($"{app.Urls.Single()}/figures/{path}");
+            using HttpResponseMessage response =
+                await _http.GetAsync($"{app.Urls.Single()}/figures/{path}", CancellationToken.None);
             Assert.Equal(HttpStatusCode.Forbidden, response.StatusCode);
         }
     }
