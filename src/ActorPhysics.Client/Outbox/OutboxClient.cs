@@ -83,10 +83,6 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     internal Task<int> DecideAsync(DecideWaiting order, CancellationToken cancellation) =>
         OrderAsync(CommandKind.ControlOutbox, OutboxControlCodec.Encode(order), cancellation);
 
-    /// <summary>Takes a state machine's effects out of the outbox without an attempt, and returns how many were there.</summary>
-    internal Task<int> EndAsync(ImmutableArray<EffectEnd> effects, CancellationToken cancellation) =>
-        OrderAsync(new OutboxOrder(effects, [], []), cancellation);
-
     /// <summary>Applies the controls in their order.</summary>
     internal async Task ApplyAsync(IEnumerable<SetPaused> controls, CancellationToken cancellation)
     {

@@ -144,9 +144,8 @@ public sealed class RewindClient(ActorPhysicsClient client)
 
         if (items[0].HasEffectNumber)
         {
-            IEnumerable<EffectEnd> ends =
-                items.Select(static item => new EffectEnd(item.EffectNumber, IsDelivered: true, Attempts: 0, "") { Id = IdOf(item.Key) });
-            return await outbox.EndAsync([.. ends], cancellation).ConfigureAwait(false);
+            var order = new DecideWaiting { Effects = { items.Select(static item => item.EffectNumber) }, Drops = drops };
+            return await outbox.DecideAsync(order, cancellation).ConfigureAwait(false);
         }
 
         var letters = new DeadLetterFilter { Ids = [.. items.Select(static item => IdOf(item.Letter))] };

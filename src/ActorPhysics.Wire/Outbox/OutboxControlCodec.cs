@@ -51,7 +51,8 @@ internal static class OutboxControlCodec
             { SetPaused: { } pause } => new SetPaused(pause.HasQueue ? pause.Queue : null, pause.Paused),
             { ChangeDead: { } change } when Enum.IsDefined(change.Action) => FromMessage(change),
             { Release: { Queue.Length: <= SetPaused.MaxNameLength } release } => new ReleaseControl(release),
-            { Decide: { Items.Count: <= DecisionControl.MaxItems } decision } => new DecisionControl(decision),
+            { Decide: { } decision } when decision.Items.Count + decision.Effects.Count <= DecisionControl.MaxItems =>
+                new DecisionControl(decision),
             _ => null,
         };
 

@@ -167,7 +167,8 @@ internal sealed class GroupQueues(StateContents state)
                 Stored?.Release(release);
                 return CommandStatus.Applied;
             case DecisionControl decision:
-                results.Results.Write(OutboxCodec.EncodeAnswer(Stored?.Decide(context, decision.Order) ?? 0));
+                int decided = DropHeld(decision.Order, context) + (Stored?.Decide(context, decision.Order) ?? 0);
+                results.Results.Write(OutboxCodec.EncodeAnswer(decided));
                 return CommandStatus.Applied;
             case ChangeDeadLetters change:
                 results.Results.Write(OutboxControlCodec.EncodeAnswer(ChangeDead(change, context)));
@@ -176,6 +177,19 @@ internal sealed class GroupQueues(StateContents state)
                 results.Results.Write("The order cannot be read."u8);
                 return CommandStatus.Refused;
         }
+    }
+
+    /// <summary>Ends the named effects that wait for a release, as if they had been delivered.</summary>
+    private int DropHeld(DecideWaiting order, in ApplyContext context)
+    {
+        ImmutableArray<EffectEnd> ends =
+        [
+            .. order.Effects.Where(IsHeld).Select(static number => new EffectEnd(number, IsDelivered: true, Attempts: 0, "")),
+        ];
+        return order.Drops && !ends.IsEmpty ? state.Parts.Outbox.Obey(new OutboxOrder(ends, [], []), context) : 0;
+
+        bool IsHeld(ulong number) => state.Outbox.Pending.TryGetValue(number, out OwedEffect? owed)
+            && state.Outbox.Paused.AwaitsRelease(owed.Effect.Destination);
     }
 
     /// <summary>The outbox has a bounded number of dead letters, so the first page covers all of them.</summary>
