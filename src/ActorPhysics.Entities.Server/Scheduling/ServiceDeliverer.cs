@@ -39,14 +39,16 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
 
         TimeSpan timeout = runtime.Caller.AllowBreakpoints(attempt.Policy.Timeout);
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
-        EffectDelivery pending = Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1);
+        EffectDelivery pending = Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1) with
+        {
+            OwnKey = item.OwnKey.Length == 0 ? null : (item.OwnKey, EffectIds.OfOwnKey(item.Queue, item.OwnKey)),
+        };
         EffectDelivery delivery = call.ToDelivery(pending) with
         {
             History = call.WantsAnswer ? history : null,
             KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
             Timeout = untilDeadline < timeout ? untilDeadline : timeout,
             HoldsPlace = attempt.Row.Ticket is not null,
-            OwnKey = item.OwnKey.Length == 0 ? null : (item.OwnKey, EffectIds.OfOwnKey(item.Queue, item.OwnKey)),
             Trace = item.Call.Message.Context.ToTrace(),
             Guard = GuardAsync,
             Call = attempt.Call,

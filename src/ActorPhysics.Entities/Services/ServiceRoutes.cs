@@ -83,7 +83,7 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     private static Task<DeliveryResult> CallAsync<TRequest, TReply>(
         Func<TRequest, string, CancellationToken, Task<TReply>> function, EffectDelivery delivery,
         CancellationToken cancellation) =>
-        KeyScope.AttemptAsync(delivery.Effect.Id.ToString(), () => RunAsync(function, delivery, cancellation));
+        KeyScope.AttemptAsync(delivery.IdempotencyKey.ToString(), () => RunAsync(function, delivery, cancellation));
 
     private static async Task<DeliveryResult> RunAsync<TRequest, TReply>(
         Func<TRequest, string, CancellationToken, Task<TReply>> function, EffectDelivery delivery, CancellationToken cancellation)
