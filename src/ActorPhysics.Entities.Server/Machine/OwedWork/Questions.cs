@@ -93,7 +93,7 @@ internal static class Questions
     {
         // The reply to a child's start tells only a parent that was put back anything. A large fan-out would fill its lane with them.
         if (item.Call.Message.Name == StepItems.StartMessage && end.Answer is { HasBody: true }
-            && PutBacksFeature.TokenOf(tables, entity) == 0 && Members.PutBackOf(tables, entity) == 0)
+            && Members.PutBackOf(tables, entity) == 0 && PutBacksFeature.TokenOf(tables, entity) == 0)
         {
             return;
         }

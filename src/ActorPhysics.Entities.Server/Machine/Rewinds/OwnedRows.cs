@@ -103,6 +103,12 @@ internal static class OwnedRows
     {
         bool isDead = timer.IsDead;
         timer.IsRewound = timer.Name == StepItems.DelayTimer;
+        if (timer.Name == StepItems.WatchTimer)
+        {
+            // A child outside the set may have told its end in the undone history, so its parent asks at once.
+            timer.Due = context.Time.UnixMilliseconds;
+        }
+
         TimerRows.Replace(tables, entity, timer, context.Time, isFired: isDead);
         if (isDead)
         {
