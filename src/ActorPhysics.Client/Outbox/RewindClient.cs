@@ -49,7 +49,7 @@ public sealed class RewindClient(ActorPhysicsClient client)
                     "A put-back has not ended. Wait for it, run it again, or give it up with 'actorphysics entities thaw'.");
             }
 
-            GroupId[] open = [.. pages.Where(each => each.Value.Rewinds.Any(IsOpen)).Select(static each => each.Key)];
+            GroupId[] open = [.. pages.Keys.Where(group => pages[group].Rewinds.Concat(pages[group].Emptied).Any(IsOpen))];
             WaitingCall[] letters = [.. ListOf(pages).Calls.Where(call => call.Item.HasLetter && IsCovered(call.Item))];
             if (open is [] && letters is [])
             {
