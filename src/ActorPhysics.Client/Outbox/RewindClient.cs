@@ -49,7 +49,8 @@ public sealed class RewindClient(ActorPhysicsClient client)
                     "A put-back has not ended. Wait for it, run it again, or give it up with 'actorphysics entities thaw'.");
             }
 
-            GroupId[] open = [.. pages.Keys.Where(group => pages[group].Rewinds.Concat(pages[group].Emptied).Any(IsOpen))];
+            GroupId[] open =
+                [.. pages.Keys.Where(group => pages[group].Rewinds.Concat(pages[group].Emptied).Any(IsOpen))];
             WaitingCall[] letters = [.. ListOf(pages).Calls.Where(call => call.Item.HasLetter && IsCovered(call.Item))];
             if (open is [] && letters is [])
             {
@@ -144,7 +145,7 @@ public sealed class RewindClient(ActorPhysicsClient client)
 
         if (items[0].HasEffectNumber)
         {
-            var order = new DecideWaiting { Effects = { items.Select(static item => item.EffectNumber) }, Drops = drops };
+            var order = new DecideWaiting { Effects = { items.Select(item => item.EffectNumber) }, Drops = drops };
             return await outbox.DecideAsync(order, cancellation).ConfigureAwait(false);
         }
 

@@ -30,7 +30,7 @@ internal static class RewindListing
         {
             Frozen = catalog.Frozen,
             Rewinds = { catalog.OpenPutBacks.Where(static each => each.Entities > 0).Select(static each => each.Clone()) },
-            Emptied = { catalog.OpenPutBacks.Where(static each => each.Entities == 0).Select(static each => each.Clone()) },
+            Emptied = { catalog.OpenPutBacks.Where(each => each.Entities == 0).Select(each => each.Clone()) },
         };
 
         // What release 0.6.0 holds is pending, and has a dead letter too.

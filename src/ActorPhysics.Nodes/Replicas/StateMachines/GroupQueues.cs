@@ -184,7 +184,7 @@ internal sealed class GroupQueues(StateContents state)
     {
         ImmutableArray<EffectEnd> ends =
         [
-            .. order.Effects.Where(IsHeld).Select(static number => new EffectEnd(number, IsDelivered: true, Attempts: 0, "")),
+            .. order.Effects.Where(IsHeld).Select(number => new EffectEnd(number, IsDelivered: true, Attempts: 0, "")),
         ];
         return order.Drops && !ends.IsEmpty ? state.Parts.Outbox.Obey(new OutboxOrder(ends, [], []), context) : 0;
 
