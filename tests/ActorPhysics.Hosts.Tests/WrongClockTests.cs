@@ -139,17 +139,4 @@ public sealed class WrongClockTests
             return outcome.IsCommitted ? DateTimeOffset.FromUnixTimeMilliseconds((long)outcome.Time.UnixMilliseconds) : null;
         }
     }
-
-    private sealed class SettableClock : TimeProvider
-    {
-        private long _errorTicks;
-
-        public TimeSpan Error
-        {
-            get => new(Interlocked.Read(ref _errorTicks));
-            set => Interlocked.Exchange(ref _errorTicks, value.Ticks);
-        }
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Error;
-    }
 }
