@@ -16,8 +16,8 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 /// <list type="bullet">
 /// <item>A restore undoes the requests since its backup, and their charges stay with the provider. A client that repeats one orders new work.</item>
 /// <item>A put-back does not repeat what clients have caused. So the ledger, the letters and the customers who are not erased are never put back.
-/// A lease is put back only with its tenant, in one import or in two.</item>
-/// <item>An entity that the export tells the operator to check is not put back, and only processes are put back without their timers.</item>
+/// A lease is put back only with its tenant.</item>
+/// <item>A timer that skips periods changes the derived keys, so a meter gives its calls keys of their own.</item>
 /// <item>A backup file knows no later erasure, and an archive none of another cluster, so the clients repeat those after a restore.
 /// A cluster is given up only once its archive has all erasures.</item>
 /// <item>The books are judged after the operator has settled by the manual what the dead letters name, and nothing else.</item>

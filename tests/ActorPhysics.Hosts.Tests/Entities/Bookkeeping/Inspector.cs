@@ -10,8 +10,7 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 internal sealed class Inspector(Site site)
 {
     /// <summary>Waits until no entity has work left, and no message or call is on its way.</summary>
-    /// <param name="freeHeld">Lets the work go on that waits for an operator.</param>
-    public async Task UntilAtRestAsync(Func<Task> freeHeld)
+    public async Task UntilAtRestAsync()
     {
         Row[] rows = [];
         string outbox = "";
@@ -26,26 +25,10 @@ internal sealed class Inspector(Site site)
                 return false;
             }
 
-            await freeHeld();
             outbox = await site.OutboxAsync("--json");
             return (long)JsonNode.Parse(outbox)!["pending"]! == 0 && Enumerable.SequenceEqual(rows, await ReadRowsAsync());
         }
     }
-
-    public Task UntilAllRenewalsAreDueAsync() =>
-        HostCluster.UntilAsync(async () => (await ListAsync<SubscriptionState>("subscription")).TrueForAll(each => each.Value.RenewalsLeft == 0));
-
-    public Task UntilAllRentsAreDueAsync() =>
-        HostCluster.UntilAsync(async () => (await ListAsync<LeaseState>("lease")).TrueForAll(each => each.Value.Demanded == each.Value.Rents));
-
-    /// <summary>No message of a lease is under way or due afterwards.</summary>
-    public Task UntilAllRentsAreDemandedAsync() => HostCluster.UntilAsync(async () =>
-        (await ListAsync<LeaseState>("lease")).Sum(each => each.Value.Rents)
-        == (await ListAsync<TenantState>("tenant")).Sum(each => each.Value.Rents));
-
-    public Task UntilDrainedAsync(string destination) => HostCluster.UntilAsync(async () =>
-        JsonNode.Parse(await site.OutboxAsync("--json"))!["queues"]!.AsArray()
-            .All(queue => $"{queue!["name"]}" != destination || (long)queue["pending"]! == 0));
 
     public async Task<string[]> ReadUnsettledSubscriptionsAsync() =>
     [
@@ -59,9 +42,6 @@ internal sealed class Inspector(Site site)
         .. (await ListAsync<LedgerState>("ledger")).SelectMany(each => each.Value.Charges),
         .. (await ListAsync<MeterState>("meter")).SelectMany(each => each.Value.Paid),
     ];
-
-    public async Task<(string Meter, string Charge)[]> ReadUnpaidReadingsAsync() =>
-        [.. (await ListAsync<MeterState>("meter")).SelectMany(each => each.Value.Unpaid.Select(charge => (each.Key, charge)))];
 
     public async Task<Coin[]> ReadCoinsAsync() =>
         [.. (await ListAsync<CustomerState>("customer")).SelectMany(each => each.Value.Coins.Select(coin => new Coin(coin, each.Key)))];

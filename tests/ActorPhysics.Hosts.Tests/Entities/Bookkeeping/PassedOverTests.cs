@@ -9,11 +9,8 @@ public sealed class PassedOverTests
 {
     private const string Reason = "passed over";
 
-    // The requeued letter must reach the customer while the timers are paused.
-    private const string HoldsNoMessages = "--keep-timers-running";
-
     [Fact]
-    public async Task Its_letter_can_be_requeued_while_the_run_is_put_back_and_the_customer_is_billed_once()
+    public async Task Its_letter_bills_the_customer_once_that_is_put_back()
     {
         await using var site = new Site(Host.Standalone, nodes: 1, new Provider());
         await site.StartAsync();
@@ -26,15 +23,11 @@ public sealed class PassedOverTests
         await site.OutboxAsync("resume", "--timers");
         await HostCluster.UntilAsync(async () => (await site.OutboxAsync("--dead")).Contains(Reason, StringComparison.Ordinal));
 
-        await site.OutboxAsync("pause", "--timers");
-        string run = (await site.ExportAsync(backup, "run")).Output.Trim();
-        Assert.StartsWith("1 changed", (await site.ImportAsync([run], HoldsNoMessages)).Output);
-        Assert.True(await site.BringBackErasedAsync("customer", "c", HoldsNoMessages));
+        Assert.True(await site.BringBackErasedAsync("customer", "c"));
         Assert.StartsWith("1 ", await site.Cluster.SucceedsAsync("outbox", "requeue", "--reason", Reason), StringComparison.Ordinal);
-        await site.Entities.States<CustomerState>().WaitUntilAsync("c", customer => customer.Bills > 0);
-        await site.OutboxAsync("resume", "--timers");
+        await site.ReleaseAsync();
 
-        await new Inspector(site).UntilAtRestAsync(freeHeld: () => Task.CompletedTask);
+        await new Inspector(site).UntilAtRestAsync();
         Assert.Equal(1, (await site.Entities.States<CustomerState>().GetAsync("c"))!.Bills);
     }
 }

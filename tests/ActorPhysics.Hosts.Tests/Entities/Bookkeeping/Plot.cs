@@ -26,15 +26,13 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
             await _clients.SendRequestsAsync();
             await BackUpAsync(toFile: round % 2 == turnOfFiles);
             await _clients.SendRequestsAsync();
-            bool amidWork = round % 2 == 1;
-            foreach (Func<Task> act in random.Shuffled<Func<Task>>([RestoreAsync, () => PutBackAsync(amidWork), ReshardAsync, ChangeBuildAsync]))
+            Func<Task>[] acts = [RestoreAsync, PutBackAsync, ReshardAsync, ChangeBuildAsync];
+            foreach (Func<Task> act in random.Shuffled(acts))
             {
-                await site.OutboxAsync("resume", "--all");
-                await (random.OneIn(4) ? AuditAsync() : UntilSomeAreChargedAsync());
+                await MaybeReleaseAsync();
                 await act();
             }
 
-            await site.OutboxAsync("resume", "--all");
             await AuditAsync();
         }
 
@@ -49,6 +47,19 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
             log($"pause {queue}");
             await site.OutboxAsync("pause", queue);
         }
+    }
+
+    /// <summary>Otherwise the next act meets the work that waits after the last one.</summary>
+    private async Task MaybeReleaseAsync()
+    {
+        if (random.OneIn(3))
+        {
+            return;
+        }
+
+        log("release");
+        await site.ReleaseAsync();
+        await UntilSomeAreChargedAsync();
     }
 
     private async Task BackUpAsync(bool toFile)
@@ -70,30 +81,15 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         await _clients.GoBackAsync(backup, promises, provider.ChargesFrom(backup.Cluster));
     }
 
-    private async Task PutBackAsync(bool amidWork)
+    private async Task PutBackAsync()
     {
         Backup backup = _backups[PickBackup()].Backup;
-        log($"put back from {backup}{(amidWork ? " while the provider hangs" : "")}");
+        log($"put back from {backup}");
 
         // The number of exported lines depends on timing, and must not shift the later draws.
         var putBack = new PutBack(site, backup, new Random(random.Next()), log);
-        await (amidWork ? RepeatAmidWorkAsync(putBack) : putBack.RepeatWorkAsync());
-        await site.OutboxAsync("resume", "--timers");
-        await _inspector.UntilAllRentsAreDemandedAsync();
-        await putBack.PutBackBothSidesAsync(_inspector.UntilAllRentsAreDueAsync);
+        await putBack.RepeatWorkAsync();
         await putBack.TryErasedAsync(_clients.Erased.Select(Clients.NameOf));
-    }
-
-    /// <summary>The second put-back meets the pending calls of the first, whose answers come before any timer has repeated them.</summary>
-    private async Task RepeatAmidWorkAsync(PutBack putBack)
-    {
-        await site.OutboxAsync("pause", Provider.Cards);
-        await putBack.RepeatWorkAsync();
-        await _inspector.UntilAllRenewalsAreDueAsync();
-        await site.OutboxAsync("pause", "--timers");
-        await putBack.RepeatWorkAsync();
-        await site.OutboxAsync("resume", Provider.Cards);
-        await _inspector.UntilDrainedAsync(Provider.Cards);
     }
 
     private Task ReshardAsync()
@@ -110,15 +106,14 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         return site.ChangeBuildAsync(node);
     }
 
-    /// <summary>Waits until the provider has a random share of the promised charges that it has never seen. A meter's may be held.</summary>
+    /// <summary>Waits until the provider has a random share of the promised charges that it has never seen.</summary>
     private Task UntilSomeAreChargedAsync()
     {
         int mayStay = (int)(Uncharged().Count() * random.NextDouble() / 2);
         return Eventually.HoldsAsync(() => Task.FromResult(Uncharged().Count() <= mayStay), () => $"Not charged: {string.Join(", ", Uncharged())}");
 
-        IEnumerable<string> Uncharged() => Promises.AllCharges
-            .Where(charge => !charge.StartsWith("meter-", StringComparison.Ordinal))
-            .Except(provider.Attempts.Select(each => each.Charge), StringComparer.Ordinal);
+        IEnumerable<string> Uncharged() =>
+            Promises.AllCharges.Except(provider.Attempts.Select(each => each.Charge), StringComparer.Ordinal);
     }
 
     private async Task AuditAsync()
@@ -126,7 +121,7 @@ internal sealed class Plot(Site site, Provider provider, Random random, Action<s
         log("audit");
         await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(true));
         log(await _inspector.ReadReportsAsync());
-        await new Settlement(site, provider, _clients, _inspector).RunAsync();
+        await new Settlement(site, _clients, _inspector).RunAsync();
         await JudgeAsync();
         await site.Entities.Get<Office>(Office.Main).AskAsync(new SetClosed(false));
     }

@@ -5,7 +5,7 @@ using ActorPhysics.Entities;
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
 /// <param name="Name">Says which piece of work this is, in the application's terms.</param>
-/// <param name="At">A time stamp, which must neither change the key of repeated work nor have it held.</param>
+/// <param name="At">A time stamp, which must not change the key of repeated work.</param>
 public sealed record Charge(string Name, DateTimeOffset? At = null) : IRequest<string>;
 
 public sealed record Announce(string Charge);
@@ -18,7 +18,7 @@ internal sealed class Provider
     /// <summary>Its calls take a while, so that backups, splits and kills meet logged attempts that run.</summary>
     public const string Transfers = "transfers";
 
-    /// <summary>Its calls may be held for skipped periods, and must not keep the others from draining.</summary>
+    /// <summary>Its calls have keys of their own, by which the operator drops those that were charged.</summary>
     public const string Meters = "meters";
 
     private static readonly TimeSpan TransferTime = TimeSpan.FromMilliseconds(100);

@@ -3,10 +3,9 @@ using System.Text.Json.Nodes;
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
 /// <summary>Settles what erasures and put-backs have left among the dead letters, as the manual tells an operator to.</summary>
-internal sealed class Settlement(Site site, Provider provider, Clients clients, Inspector inspector)
+internal sealed class Settlement(Site site, Clients clients, Inspector inspector)
 {
     private const string Erasures = "$erasures";
-    private const string Periods = "$periods";
 
     /// <summary>The service is at rest afterwards.</summary>
     public async Task RunAsync()
@@ -21,21 +20,17 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
             }
         }
 
-        await inspector.UntilAtRestAsync(DecideHeldAsync);
+        await site.ReleaseAsync();
+        await inspector.UntilAtRestAsync();
         await RequeueAsync([.. (await ReadDeadLettersAsync()).Where(letter => letter.Queue != Erasures)]);
-        await inspector.UntilAtRestAsync(DecideHeldAsync);
+        await inspector.UntilAtRestAsync();
         foreach (string customer in unfinished)
         {
             await site.Entities.Get<Customer>(customer).AskAsync(new Forget(InOneCommit: true));
         }
 
         await site.OutboxAsync("drop", "--destination", Erasures);
-        foreach ((string meter, string charge) in await inspector.ReadUnpaidReadingsAsync())
-        {
-            await site.Entities.Get<Meter>(meter).AskAsync(new Reconcile(charge, provider.Attempts.Any(each => each.Charge == charge)));
-        }
-
-        await inspector.UntilAtRestAsync(DecideHeldAsync);
+        await inspector.UntilAtRestAsync();
         Assert.Empty(await ReadDeadLettersAsync());
     }
 
@@ -56,25 +51,11 @@ internal sealed class Settlement(Site site, Provider provider, Clients clients, 
         }
     }
 
-    /// <summary>
-    /// A booking sends its messages in a fixed order, so the ledger must recognize them. The charges of a meter's skipped periods are compared with
-    /// the provider's records afterwards. Any other hold fails the run.
-    /// </summary>
-    private async Task DecideHeldAsync()
-    {
-        await site.OutboxAsync("requeue", "--force", "--reason", $"{nameof(Book)}: Held: it repeats one of several requests");
-        await site.OutboxAsync("drop", "--destination", Provider.Meters, "--reason", "Held: its timer has skipped periods");
-    }
-
-    /// <summary>
-    /// Leaves out the notices of the schedule, whose times change with each build, and the periods that meters have missed.
-    /// A meter takes its number of readings anyway. The schedule catches up, so it must have no such record.
-    /// </summary>
+    /// <summary>Leaves out the notices of the schedule, whose times change with each build.</summary>
     private async Task<DeadLetter[]> ReadDeadLettersAsync() =>
     [
         .. from letter in JsonNode.Parse(await site.OutboxAsync("--dead", "--most", "1000", "--json"))!["effects"]!.AsArray()
            where !$"{letter["reason"]}".Contains("The times went from", StringComparison.Ordinal)
-           where $"{letter["queue"]}" != Periods || !$"{letter["owner"]}".StartsWith("'meter/", StringComparison.Ordinal)
            select new DeadLetter($"{letter["id"]}", $"{letter["queue"]}", $"{letter["owner"]}", $"{letter["reason"]}"),
     ];
 

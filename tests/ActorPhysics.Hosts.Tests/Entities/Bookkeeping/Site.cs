@@ -24,6 +24,7 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
     private HostCluster? _cluster;
     private Backup? _source;
     private int _files;
+    private bool _isRestoreHeld;
 
     public int Nodes => nodes;
 
@@ -86,8 +87,22 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
         _source = backup;
         ClusterNumber++;
         await StartClusterAsync(backup.Time is null ? await UnpackAsync(backup.Path) : SettingsToRestore(backup.Path, backup.Time));
-        Assert.Empty(provider.ChargesFrom(ClusterNumber));
-        await Cluster.ReleaseAsync();
+        _isRestoreHeld = true;
+    }
+
+    /// <summary>Drops the waiting charges of meters that the provider has made, and releases the rest.</summary>
+    public async Task ReleaseAsync()
+    {
+        Assert.Empty(_isRestoreHeld ? provider.ChargesFrom(ClusterNumber) : []);
+        _isRestoreHeld = false;
+        string keys = NewPath();
+        await File.WriteAllLinesAsync(keys, provider.Attempts.Select(each => each.Key));
+
+        // It exits with 1 if none of them waits.
+        CliResult drop = await Cluster.RunAsync("waiting", "drop", "--destination", Provider.Meters, "--keys", keys);
+        Assert.Matches(@"\n\d+ dropped", $"{drop}");
+        await Cluster.SucceedsAsync("waiting", "release", "--all");
+        await OutboxAsync("resume", "--all");
     }
 
     public async Task<CliResult> ExportAsync(Backup backup, string type)
@@ -105,7 +120,7 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
     }
 
     /// <summary>Puts back an entity that the last restore has erased again. Returns false if the backup does not have it.</summary>
-    public async Task<bool> BringBackErasedAsync(string type, string id, params string[] options)
+    public async Task<bool> BringBackErasedAsync(string type, string id)
     {
         CliResult past = await Cluster.RunAsync(["entities", "get", type, id, "--with-erased", "--json", .. _source!.ToOptions()]);
         if (past.ExitCode != 0)
@@ -114,7 +129,7 @@ internal sealed class Site(Host host, int nodes, Provider provider) : IAsyncDisp
             return false;
         }
 
-        CliResult import = await ImportAsync([past.Output.Trim()], ["--with-erased", .. options]);
+        CliResult import = await ImportAsync([past.Output.Trim()], "--with-erased");
         Assert.True(import.ExitCode == 0, import.ToString());
         return true;
     }

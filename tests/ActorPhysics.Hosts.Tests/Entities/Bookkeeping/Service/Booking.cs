@@ -28,16 +28,6 @@ public sealed class Booking : Process<BookingState>
         MoveTo(Wait);
     }
 
-    public void Handle(Answer<Charge, string> _)
-    {
-        // Only a put-back makes an answer late, and the process then comes to that step again.
-    }
-
-    public void Handle(Answer<PayPart, string> _)
-    {
-        // The process asks its children again after a put-back.
-    }
-
     private Step Wait() => After(Terms.Delay, then: Collect);
 
     private Step Collect() => CallAll(

@@ -29,7 +29,7 @@ public sealed class CustomerState
 }
 
 /// <summary>Has a name that an erasure must remove, and coins that it must keep.</summary>
-public sealed partial class Customer : Entity<CustomerState>
+public sealed class Customer : Entity<CustomerState>
 {
     public void Handle(SignUp signUp)
     {
@@ -64,7 +64,7 @@ public sealed partial class Customer : Entity<CustomerState>
         Send<Letter>(Id, new Address(""));
         if (forget.InOneCommit)
         {
-            EraseInOneCommit(coins);
+            this.EraseAndKeep(new CustomerState { Coins = coins });
         }
         else
         {

@@ -41,16 +41,6 @@ public sealed class Invoice<TBuild> : Process<InvoiceState>
 
     public void Handle(Approve _) => State.IsApproved = true;
 
-    public void Handle(Answer<Charge, string> _)
-    {
-        // Only a put-back makes an answer late, and the process then comes to that step again.
-    }
-
-    public void Handle(Answer<CountBookings, int> _)
-    {
-        // The process asks again after a put-back.
-    }
-
     private Step AwaitApproval() => When(IsApproved, then: AskLedger).Or(After(State.Period, then: AskLedger));
 
     private bool IsApproved() => State.IsApproved;

@@ -2,7 +2,6 @@ using ActorPhysics.Entities;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 
-/// <summary>It has no subject, so a put-back holds those that one handler sends together.</summary>
 public sealed record Book(string Charge)
 {
     public static Book Of(Answer<Charge, string> answer) => new(answer.Reply ?? $"the failed {answer.Request.Name} ({answer.Failure})");

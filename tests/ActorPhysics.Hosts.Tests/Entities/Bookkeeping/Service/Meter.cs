@@ -5,10 +5,8 @@ namespace ActorPhysics.Hosts.Tests.Entities.Bookkeeping;
 /// <param name="Period">Null for each second of the calendar.</param>
 public sealed record Install(int Readings, TimeSpan? Period);
 
+[MaySkipPeriods]
 public sealed record ReadMeter;
-
-/// <summary>What an operator has found in the provider's records about a reading that is unpaid.</summary>
-public sealed record Reconcile(string Name, bool IsCharged);
 
 public sealed class MeterState
 {
@@ -16,12 +14,13 @@ public sealed class MeterState
 
     public int ReadingsLeft { get; set; }
 
-    public HashSet<string> Unpaid { get; set; } = [];
-
-    public HashSet<string> Paid { get; set; } = [];
+    public List<string> Paid { get; set; } = [];
 }
 
-/// <summary>Numbers its charges by the firings of a repeating timer, which skips periods after a restore or put-back.</summary>
+/// <summary>
+/// Numbers its charges by the firings of a repeating timer. That skips periods after a rewind, which changes the
+/// derived keys, so the meter gives its own.
+/// </summary>
 public sealed class Meter : Entity<MeterState>
 {
     public void Handle(Install install)
@@ -40,37 +39,14 @@ public sealed class Meter : Entity<MeterState>
     public void Handle(ReadMeter _)
     {
         string name = $"{Id}/{++State.Readings}";
-        State.Unpaid.Add(name);
-        Call(Provider.Meters, new Charge(name));
+        Call(Provider.Meters, new Charge(name), new CallOptions { IdempotencyKey = name });
         if (--State.ReadingsLeft == 0)
         {
             CancelTimer("reading");
         }
     }
 
-    public void Handle(Answer<Charge, string> answer)
-    {
-        if (answer is { Failure: null, Reply: { } name })
-        {
-            NotePaid(name);
-        }
-    }
-
-    public void Handle(Reconcile found)
-    {
-        if (found.IsCharged)
-        {
-            NotePaid(found.Name);
-        }
-        else
-        {
-            Call(Provider.Meters, new Charge(found.Name));
-        }
-    }
-
-    private void NotePaid(string name)
-    {
-        State.Unpaid.Remove(name);
-        State.Paid.Add(name);
-    }
+    /// <summary>Only the operator makes a call fail, by dropping one that the provider has charged.</summary>
+    public void Handle(Answer<Charge, string> answer) =>
+        State.Paid.Add(answer.IsInDoubt ? answer.Request.Name : answer.Reply!);
 }
