@@ -211,7 +211,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     }
 
     /// <summary>Lets the calls and effects go on after a restore or a forced recovery, as an operator does.</summary>
-    public Task ReleaseAsync() => UntilAsync(async () => (await RunAsync("outbox", "resume", "--all")).ExitCode == 0);
+    public Task ReleaseAsync() => UntilAsync(async () => (await RunAsync("waiting", "release", "--all")).ExitCode == 0);
 
     /// <summary>A new shard begins with the first version of its machine.</summary>
     public async Task UntilEntitiesAreCurrentAsync()

@@ -131,6 +131,8 @@ public sealed class OutboxOperationTests : IDisposable
         await HostCluster.UntilLeadsAsync(await cluster.ConnectAsync(), new GroupId(1), new NodeId((ulong)nodes));
         await UntilQueuesAreAsync(cluster, "hanging 1/0 paused, mail 1/0 paused");
         Assert.Single((await cluster.SucceedsAsync("health")).Split('\n'), line => line.Contains("It is held", StringComparison.Ordinal));
+        await cluster.ReleaseAsync();
+        await UntilQueuesAreAsync(cluster, "hanging 1/0 paused, mail 1/0 paused");
         await cluster.SucceedsAsync("outbox", "resume", "mail");
         await UntilQueuesAreAsync(cluster, "hanging 1/0 paused, mail 0/0");
         Assert.Equal(1, AttemptsAt("hanging"));

@@ -160,10 +160,7 @@ public sealed class BackupTests : IDisposable
         await using TestCluster restored = await StartPayingAsync(Restore() + "transactions.in-doubt-after = 20 ms", after, DeliveryResult.Delivered);
         ActorPhysicsClient admin = await restored.ConnectAsync();
         await admin.WriteAsync(TestCluster.FirstGroup, "\"new\""u8.ToArray());
-        foreach (GroupId group in (await OutboxClient.ReadAllAsync(admin)).Keys)
-        {
-            await new OutboxClient(admin, group).ResumeAsync("bank");
-        }
+        await new RewindClient(admin).ReleaseAllAsync("bank");
 
         await TestCluster.UntilAsync(() => Task.FromResult(before.Count == 4 && after.Count == 4));
 

@@ -125,6 +125,7 @@ public sealed class OnlyCopyTests : IAsyncLifetime
         await UntilSucceedsAsync("entities", "import", lines, "--force", "--dry-run");
         Assert.Equal(1, await Service.BalanceAsync(1, "saver-b"));
         await UntilSucceedsAsync("entities", "import", lines, "--force");
+        await UntilSucceedsAsync("waiting", "release", "--all");
     }
 
     private async Task AuditAsync()

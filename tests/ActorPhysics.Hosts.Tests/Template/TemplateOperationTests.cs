@@ -126,6 +126,7 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         await AssertKeptAsync(3, beforeBackup);
         Assert.Contains("It is held", await UntilSucceedsAsync("health", "--strict"), StringComparison.Ordinal);
         await UntilSucceedsAsync("outbox", "resume", "--all");
+        await UntilSucceedsAsync("waiting", "release", "--all");
         await UntilAlertsAreAsync();
     }
 

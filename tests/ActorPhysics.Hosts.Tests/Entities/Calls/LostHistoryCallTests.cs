@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using ActorPhysics.Cli.Tests;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Testing;
-using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Calls;
 
@@ -15,27 +13,6 @@ public sealed class LostHistoryCallTests : IDisposable
     private readonly ConcurrentQueue<(string Destination, string Order, string Key)> _calls = new();
 
     public void Dispose() => _folder.Delete(recursive: true);
-
-    [Theory]
-    [BothHosts]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
-    public async Task A_restored_cluster_runs_its_timers_and_holds_its_calls_until_they_are_released(Host host)
-    {
-        string backup = Path.Combine(_folder.FullName, "night.backup");
-        string target = Path.Combine(_folder.FullName, "restored");
-        await using (HostCluster old = await StartAsync(Host.Standalone, nodes: 1))
-        {
-            await BuyAsync(old, "before");
-            await old.SucceedsAsync("backup", backup);
-        }
-
-        CliResult restore = await CommandLine.RunAsync("restore", backup, "--with-erased", "--data", target);
-        Assert.Contains("outbox resume --all", restore.Output, StringComparison.Ordinal);
-        string settings = await File.ReadAllTextAsync(Path.Combine(target, "restore.conf"));
-        await using HostCluster cluster = await StartAsync(host, nodes: 1, settings);
-
-        await AssertHeldUntilReleasedAsync(cluster);
-    }
 
     [Fact]
     [Trait(TestLevel.Name, TestLevel.Full)]
@@ -122,11 +99,11 @@ public sealed class LostHistoryCallTests : IDisposable
             async () => (health = (await cluster.RunAsync("health")).Output).StartsWith("degraded", StringComparison.Ordinal),
             () => health);
         Assert.Contains("Delivery to 'cards' is held", health, StringComparison.Ordinal);
-        Assert.Contains("actorphysics outbox resume --all", health, StringComparison.Ordinal);
+        Assert.Contains("actorphysics waiting release --all", health, StringComparison.Ordinal);
         Assert.Matches(@"queue cards: \d pending.*paused", await cluster.SucceedsAsync("outbox"));
         Assert.DoesNotContain(_calls, call => call is ("cards", "after", _));
 
-        await cluster.SucceedsAsync("outbox", "resume", "cards");
+        await cluster.SucceedsAsync("waiting", "release", "--destination", "cards");
         await UntilCalledAsync("cards", "after");
         Assert.DoesNotContain("is held", (await cluster.RunAsync("health")).Output, StringComparison.Ordinal);
     }
@@ -140,11 +117,10 @@ public sealed class LostHistoryCallTests : IDisposable
     private Task UntilCalledAsync(string destination, string order) => HostCluster.UntilAsync(
         () => Task.FromResult(_calls.Any(call => call.Destination == destination && call.Order == order)));
 
-    private Task<HostCluster> StartAsync(Host host, int nodes, string restore = "") =>
+    private Task<HostCluster> StartAsync(Host host, int nodes) =>
         new HostCluster(host, nodes, $"group-defaults.members = [{string.Join(',', Enumerable.Range(1, nodes))}]")
         {
             Machines = (_, machines) => machines.AddEntity<Buyer>("buyer"),
-            Overrides = _ => restore,
             Effects = (_, effects) => effects
                 .AddService<Notice>("cards", (notice, key, _) => Note("cards", notice, key))
                 .AddService<Notice>("mail", (notice, key, _) => Note("mail", notice, key))

@@ -25,8 +25,6 @@ public sealed record Mail(string Text);
 
 public sealed record Greet(string Text) : IRequest<bool>;
 
-public sealed record PayLater(string Card);
-
 public sealed record Show : IRequest<string>;
 
 public interface IPersonEvent;
@@ -111,8 +109,6 @@ public sealed class Person : Entity<PersonState>
         Send<Person>(tell.Id, new Greet(tell.Greeting));
         Send<Person>(tell.Id, tell.Message);
     }
-
-    public void Handle(PayLater pay) => SetTimer("pay", TimeSpan.Zero, new Keep(Place.HangingCall, pay.Card));
 
     public bool Handle(Greet greet) => Stuck.ContainsKey(greet.Text[^6..]) ? throw new IOException("Not now.") : Exists;
 

@@ -34,68 +34,23 @@ public sealed class PutBackTests
         // Taking a unique value is a transaction, which may end in its shard only after the reply. A read waits for that, and an export does not.
         await Task.WhenAll(ids.Select(town.NameOfAsync));
         string file = await town.ExportAsync();
-        string[] damaged = ids[4..];
-        await DamageAsync(town, damaged, random);
+        await DamageAsync(town, ids[4..], random);
         await new ControlClient(await town.Cluster.ConnectAsync()).SplitIntoAsync("entities", 5);
 
-        Assert.Contains(
-            "16 would change, 4 unchanged, 0 refused", await town.Cluster.SucceedsAsync("entities", "import", file, "--force", "--dry-run"));
-        Assert.Contains("16 changed, 4 unchanged, 0 refused", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
-        Assert.Contains("0 changed, 20 unchanged", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
+        string[] import = ["entities", "import", file, "--force"];
+        Assert.Contains("20 would be put back, 0 refused", await town.Cluster.SucceedsAsync([.. import, "--dry-run"]));
+        Assert.Contains("20 put back, 0 refused", await town.Cluster.SucceedsAsync(import));
 
         foreach (string id in ids)
         {
             Assert.Equal(await DescribeAsync(twins, id), await DescribeAsync(town, id));
             int marks = await town.Entities.Events<IPersonEvent>("person").HistoryAsync(id)
                 .CountAsync(each => each.Value is WasPutBack { AsOf: not null });
-            Assert.Equal(damaged.Contains(id, StringComparer.Ordinal) ? 1 : 0, marks);
+            Assert.Equal(1, marks);
         }
 
         string counts = await twins.Cluster.SucceedsAsync("entities", "list");
         await HostCluster.UntilAsync(async () => await town.Cluster.SucceedsAsync("entities", "list") == counts);
-    }
-
-    [Fact]
-    public async Task A_timer_that_fires_again_calls_under_the_same_key_and_its_entity_gets_the_answer()
-    {
-        await using Town town = await Town.StartAsync(Host.Standalone);
-        town.OpenProvider();
-        await town.Cluster.SucceedsAsync("outbox", "pause", "$timers");
-        await town.Entities.Get<Person>("anna").AskAsync(new PayLater("card"));
-        string file = await town.ExportAsync();
-        await town.Cluster.SucceedsAsync("outbox", "resume", "$timers");
-        await UntilPaidAsync("anna");
-
-        await town.Cluster.SucceedsAsync("entities", "import", file, "--force");
-        await UntilPaidAsync("anna");
-        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file)).Replace("\"anna\"", "\"copy\""));
-        await town.Cluster.SucceedsAsync("entities", "import", file, "--force");
-        await UntilPaidAsync("copy");
-
-        Assert.Equal([2, 1], town.Payments.GroupBy(each => each.Key, StringComparer.Ordinal).Select(same => same.Count()));
-
-        Task UntilPaidAsync(string id) => HostCluster.UntilAsync(async () => await town.NameOfAsync(id) == "paid by card");
-    }
-
-    [Theory]
-    [BothHosts]
-    public async Task An_entity_with_the_state_of_its_line_is_left_alone_only_while_it_waits_as_the_line_does(Host host)
-    {
-        await using Town town = await Town.StartAsync(host);
-        await town.KeepAsync("anna", Place.State, "unpaid");
-        await town.KeepAsync("anna", Place.HangingCall, "card");
-        string file = await town.ExportAsync();
-        Assert.Contains("0 changed, 1 unchanged", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
-        town.OpenProvider();
-        await UntilPaidAsync();
-        await town.KeepAsync("anna", Place.State, "unpaid");
-
-        Assert.Contains("1 changed, 0 unchanged", await town.Cluster.SucceedsAsync("entities", "import", file, "--force"));
-
-        await UntilPaidAsync();
-        Assert.Equal((2, 1), (town.Payments.Count, town.Payments.Distinct().Count()));
-
-        Task UntilPaidAsync() => HostCluster.UntilAsync(async () => await town.NameOfAsync("anna") == "paid by card");
     }
 
     [Fact]
@@ -114,10 +69,9 @@ public sealed class PutBackTests
         CliResult dry = await town.Cluster.RunAsync("entities", "import", file, "--force", "--dry-run");
         CliResult real = await town.Cluster.RunAsync("entities", "import", file, "--force");
 
-        Assert.Contains("2 would change, 0 unchanged, 2 refused", dry.Output);
-        Assert.Contains("2 changed, 0 unchanged, 2 refused", real.Output);
+        Assert.All([dry, real], each => Assert.Contains("0 put back, 2 refused", each.Output));
         Assert.EndsWith(dry.Errors, real.Errors, StringComparison.Ordinal);
-        Assert.Equal("c", (await town.Entities.States<PersonState>().GetAsync("c"))?.Email);
+        Assert.Equal("d", (await town.Entities.States<PersonState>().GetAsync("c"))?.Email);
     }
 
     [Theory]

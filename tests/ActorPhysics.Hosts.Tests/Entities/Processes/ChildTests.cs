@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
-using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Testing;
@@ -24,19 +23,13 @@ public sealed class ChildTests
         await using HostCluster cluster = await StartAsync(host);
         await cluster.EntitiesOf(1).Get<Film>("a").AskAsync(new Shoot(hasChildren));
         await HostCluster.UntilAsync(async () => (await ShowAsync(cluster, "film", "a"))[hasChildren ? "children" : "owed"]!.AsArray().Count >= 4);
-        string backup = Path.Combine(cluster.Folder, "night.backup");
-        string lines = Path.Combine(cluster.Folder, "lines.jsonl");
-        await cluster.SucceedsAsync("backup", backup);
-
-        // The running requests are more than an export holds.
-        await File.WriteAllTextAsync(lines, (await cluster.RunAsync("entities", "export", "film", "--backup", backup)).Output);
+        string lines = await ExportFilmsAsync(cluster);
         await cluster.SucceedsAsync("outbox", "resume", "--all");
         Assert.Equal("012345", await ClipsAsync(cluster));
 
-        CliResult import = await cluster.RunAsync("entities", "import", lines, "--force");
+        await cluster.SucceedsAsync("entities", "import", lines, "--force");
+        await cluster.ReleaseAsync();
 
-        Assert.Equal((0, true), (import.ExitCode, import.Output.Contains("1 changed", StringComparison.Ordinal)));
-        Assert.Equal(hasChildren, import.Errors.Contains("reached no entity of this import", StringComparison.Ordinal));
         Assert.Equal("012345", await ClipsAsync(cluster));
         Assert.Equal((6, 6), (_calls.Distinct().Count(), _calls.DistinctBy(each => each.Key, StringComparer.Ordinal).Count()));
     }
@@ -47,18 +40,20 @@ public sealed class ChildTests
     {
         await using HostCluster former = await StartAsync(Host.Standalone);
         await using HostCluster cluster = await StartAsync(Host.Standalone);
+
+        // After a put-back the starts of the children wait, and so are in the backup.
+        await former.SucceedsAsync("entities", "put", "film", "a", "{}");
+        await former.SucceedsAsync("entities", "import", await ExportFilmsAsync(former));
         await former.EntitiesOf(1).Get<Film>("a").AskAsync(new Shoot(HasChildren: true));
         await HostCluster.UntilAsync(async () => await former.EntitiesOf(1).ReadChildrenAsync("film", "a").CountAsync() == 4);
         ProcessLink fourth = await former.EntitiesOf(1).ReadChildrenAsync("film", "a").LastAsync();
-        string backup = Path.Combine(former.Folder, "night.backup");
-        string lines = Path.Combine(former.Folder, "lines.jsonl");
-        await former.SucceedsAsync("backup", backup);
-        await File.WriteAllTextAsync(lines, (await former.RunAsync("entities", "export", "film", "--backup", backup)).Output);
+        string lines = await ExportFilmsAsync(former);
 
         // It finds no entity, and leaves a tombstone as a restore does.
         await cluster.RunAsync("entities", "delete", "scene", fourth.Id, "--force", "--erase");
         await cluster.SucceedsAsync("entities", "import", lines, "--force");
         await cluster.SucceedsAsync("outbox", "resume", "--all");
+        await cluster.ReleaseAsync();
 
         Assert.Equal("012?45", await ClipsAsync(cluster));
     }
@@ -89,6 +84,16 @@ public sealed class ChildTests
 
         Task UntilScenesAsync(string step, int count) =>
             HostCluster.UntilAsync(async () => await entities.States<SceneState>().Where(scene => scene.Step == step).CountAsync() == count);
+    }
+
+    /// <summary>Takes a backup, and returns the path of its export.</summary>
+    private static async Task<string> ExportFilmsAsync(HostCluster cluster)
+    {
+        string backup = Path.Combine(cluster.Folder, $"{Guid.NewGuid()}");
+        await cluster.SucceedsAsync("backup", backup);
+        string lines = await cluster.SucceedsAsync("entities", "export", "film", "--backup", backup);
+        await File.WriteAllTextAsync($"{backup}.jsonl", lines);
+        return $"{backup}.jsonl";
     }
 
     private static async Task<JsonNode> ShowAsync(HostCluster cluster, string type, string id) =>

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Jobs;
-using ActorPhysics.Entities.Processes;
 using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
@@ -23,10 +22,9 @@ public sealed class RestoredWorkTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [InlineData(Host.Standalone, false, true)]
-    [InlineData(Host.Standalone, false, false)]
-    [InlineData(Host.Akka, true, true)]
-    public async Task Entities_that_a_restore_has_erased_get_all_that_was_owed_to_them(Host host, bool isHeld, bool keepsAwaited)
+    [InlineData(Host.Standalone, false)]
+    [InlineData(Host.Akka, true)]
+    public async Task Entities_that_a_restore_has_erased_get_all_that_was_owed_to_them(Host host, bool isHeld)
     {
         // The backup has a call of a, a message of b to itself, and a job that has yet to come to c, d and e.
         await using (HostCluster former = await StartAsync<StalledLevy>(host))
@@ -40,7 +38,7 @@ public sealed class RestoredWorkTests : IDisposable
             await entities.Get<Payer>("a").AskAsync(new Due());
             await entities.Get("levy", "run").AskAsync(new StartJob<Due>(new Due(), PerSecond: 2));
             await former.SucceedsAsync("backup", Backup);
-            await Task.WhenAll("abcde".Select(id => entities.Get<Payer>($"{id}").AskAsync(new Leave(ByMessage: false))));
+            await Task.WhenAll("abcde".Select(id => entities.Get<Payer>($"{id}").AskAsync(new Leave())));
             await former.SucceedsAsync("backup", PathOf("later.backup"));
         }
 
@@ -51,44 +49,21 @@ public sealed class RestoredWorkTests : IDisposable
         if (!isHeld)
         {
             await cluster.SucceedsAsync("outbox", "resume", "--all");
+            await cluster.ReleaseAsync();
             await UntilListedAsync(cluster, "levy", "over payer/c", "over payer/d", "over payer/e");
             await HostCluster.UntilAsync(() => Task.FromResult(!_charges.IsEmpty));
         }
 
-        string export = (await cluster.RunAsync("entities", "export", "payer", "--backup", Backup)).Output;
-        JsonObject[] lines = [.. export.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!.AsObject())];
-        Assert.True(keepsAwaited || lines.Single(line => (string?)line["id"] == "b").Remove("awaited"));
-        await File.WriteAllLinesAsync(PathOf("lines"), lines.Select(line => line.ToJsonString()));
-        CliResult import = await cluster.RunAsync("entities", "import", PathOf("lines"), "--with-erased", "--force");
+        string lines = await cluster.SucceedsAsync("entities", "export", "payer", "--backup", Backup);
+        await File.WriteAllTextAsync(PathOf("lines"), lines);
+        await cluster.SucceedsAsync("entities", "import", PathOf("lines"), "--with-erased", "--force");
         await cluster.SucceedsAsync("outbox", isHeld ? "resume" : "requeue", "--all");
+        await cluster.ReleaseAsync();
 
-        Assert.DoesNotContain("check payer/b", import.Errors);
         await HostCluster.UntilAsync(async () => await cluster.EntitiesOf(1).States<JobState>().GetAsync("run") is { Status: JobStatus.Done });
         await UntilPaidAsync(cluster, 2, 2, 1, 1, 0);
         Assert.Equal(5, _charges.Distinct().Count());
         Assert.All((await cluster.EntitiesOf(1).ReadFailuresAsync("payer")).Items, each => Assert.Contains("was erased again", each.Reason));
-    }
-
-    [Fact]
-    public async Task A_process_that_is_put_back_after_its_delay_gets_the_answer_that_had_won()
-    {
-        await using HostCluster cluster = await StartAsync<Levy>(Host.Standalone);
-        EntityStates<BillState> claims = cluster.EntitiesOf(1).States<BillState>();
-        await cluster.SucceedsAsync("outbox", "pause", "cards");
-        await cluster.EntitiesOf(1).Get<Claim>("a").AskAsync(new Due());
-        await cluster.SucceedsAsync("backup", Backup);
-        await cluster.SucceedsAsync("outbox", "resume", "--all");
-        await claims.WaitUntilAsync("a", claim => claim.HasEnded).WaitAsync(CommandLine.Patience);
-
-        // Without its timers, the line gets a delay that counts from this time.
-        JsonObject line = JsonNode.Parse(await cluster.SucceedsAsync("entities", "export", "claim", "--backup", Backup))!.AsObject();
-        line["state"]!["stepSince"] = "2020-01-01T00:00:00+00:00";
-        Assert.True(line.Remove("timers") && line.Remove("delay"));
-        await File.WriteAllTextAsync(PathOf("line"), line.ToJsonString());
-        await cluster.SucceedsAsync("entities", "import", PathOf("line"), "--force");
-
-        await claims.WaitUntilAsync("a", claim => claim.HasEnded).WaitAsync(CommandLine.Patience);
-        Assert.Equal("Paid", (await claims.GetAsync("a"))!.Step);
     }
 
     private static Task OpenAsync(HostCluster cluster, string ids) =>
@@ -132,7 +107,7 @@ public sealed class RestoredWorkTests : IDisposable
         string settings = restore is null ? "" : await File.ReadAllTextAsync(PathOf("data/restore.conf"));
         HostCluster cluster = await new HostCluster(host, nodes: 1, Settings)
         {
-            Machines = (_, machines) => machines.AddEntity<Payer>("payer").AddEntity<TLevy>("levy").AddEntity<Claim>("claim"),
+            Machines = (_, machines) => machines.AddEntity<Payer>("payer").AddEntity<TLevy>("levy"),
             Overrides = _ => settings,
             Effects = (_, effects) => effects.AddService<Debit, string>("cards", (debit, key, _) =>
             {
@@ -154,9 +129,7 @@ public sealed class RestoredWorkTests : IDisposable
 
     internal sealed record AddPaid(int Count);
 
-    internal sealed record Leave(bool ByMessage);
-
-    internal sealed record StartLater;
+    internal sealed record Leave;
 
     internal sealed class PayerState
     {
@@ -183,43 +156,11 @@ public sealed class RestoredWorkTests : IDisposable
 
         public void Handle(AddPaid add) => State.Paid += add.Count;
 
-        public void Handle(Leave leave)
-        {
-            if (leave.ByMessage)
-            {
-                this.Erase();
-                Send<Payer>(Id, new AddPaid(State.Paid));
-            }
-            else
-            {
-                this.EraseAndKeep(new PayerState { Paid = State.Paid });
-            }
-        }
-    }
-
-    internal sealed class Claim : Process<BillState>
-    {
-        public void Handle(Due _) => MoveTo(Collect);
-
-        public void Handle(StartLater _) => MoveTo(Wait);
-
-        private Step Wait() => When(IsUrgent, then: Collect).Or(After(TimeSpan.FromMilliseconds(1), then: Collect));
-
-        private bool IsUrgent() => Id == "urgent";
-
-        private Step Collect() => Call("cards", new Debit(Id), then: Paid).Or(After(TimeSpan.FromDays(1), then: Cancelled));
-
-        private Step Paid(Answer<Debit, string> _) => End();
-
-        private Step Cancelled() => End();
+        public void Handle(Leave _) => this.EraseAndKeep(new PayerState { Paid = State.Paid });
     }
 
     internal class Levy : BulkJob<PayerState, Due>
     {
-        public void Handle(StartLater _) => SetTimer("start", TimeSpan.Zero, new Due());
-
-        public void Handle(Due due) => Send<Levy>($"{Id}-run", new StartJob<Due>(due));
-
         protected override EntityQuery<PayerState> Receivers(EntityClient entities, Due message) =>
             entities.States<PayerState>().Where(payer => payer.IsActive);
     }

@@ -71,9 +71,10 @@ public sealed class RepairTests
 
         string file = Path.Combine(cluster.Folder, "shelves.jsonl");
         await File.WriteAllTextAsync(file, saved.ReplaceLineEndings("\r\n"), new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
-        Assert.Contains("0 changed, 52 unchanged, 50 refused", (await cluster.RunAsync("entities", "import", file)).Output);
-        Assert.Contains("50 would change, 52 unchanged", await cluster.SucceedsAsync("entities", "import", file, "--force", "--dry-run"));
-        Assert.Contains("50 changed, 52 unchanged, 0 refused", await cluster.SucceedsAsync("entities", "import", file, "--force"));
+        Assert.Contains("0 put back, 50 refused", (await cluster.RunAsync("entities", "import", file)).Output);
+        Assert.Contains(
+            "102 would be put back", await cluster.SucceedsAsync("entities", "import", file, "--force", "--dry-run"));
+        Assert.Contains("102 put back, 0 refused", await cluster.SucceedsAsync("entities", "import", file, "--force"));
         Assert.Equal(StatesOf(before), StatesOf(await cluster.SucceedsAsync("entities", "export", "shelf", "--prefix", "x/")));
         Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("c")));
         Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("C")));
