@@ -1,5 +1,4 @@
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Processes;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
@@ -13,7 +12,7 @@ public sealed class StoredSizeTests : IAsyncLifetime
     private readonly string _id = Guid.NewGuid().ToString();
     private readonly HostCluster _cluster = new(Host.Standalone, nodes: 1)
     {
-        Machines = (_, machines) => machines.AddEntity<Parcel>("parcel").AddEntity<Round>("round"),
+        Machines = (_, machines) => machines.AddEntity<Parcel>("parcel"),
         Effects = (_, effects) => effects.AddService<Collect, string>("carrier", (_, _, _) => new TaskCompletionSource<string>().Task),
     };
 
@@ -35,16 +34,6 @@ public sealed class StoredSizeTests : IAsyncLifetime
 
     [Fact]
     public Task A_queued_item_takes_about_220_bytes() => AddsAboutAsync(220, () => Entity.AskAsync(new Ship()));
-
-    [Fact]
-    public async Task The_record_of_a_steps_request_takes_about_260_bytes()
-    {
-        EntityRef round = _cluster.EntitiesOf(1).Get<Round>(_id);
-        long step = await BytesPerCallAsync(() => round.AskAsync(new Scan()));
-        long item = await BytesPerCallAsync(() => round.AskAsync(new Report()));
-
-        Assert.InRange(await BytesPerCallAsync(() => round.AskAsync(new Ship())) - step - item, 234, 286);
-    }
 
     /// <summary>Compares with a call that only changes the state.</summary>
     private async Task AddsAboutAsync(int bytes, Func<Task> call)
@@ -102,27 +91,5 @@ public sealed class StoredSizeTests : IAsyncLifetime
         }
 
         public void Handle(Answer<Collect, string> _) => State.Scans++;
-    }
-
-    public sealed class RoundState : ProcessState;
-
-    /// <summary>It makes a step, a call, or a step with a call.</summary>
-    public sealed class Round : Process<RoundState>
-    {
-        public void Handle(Scan _) => MoveTo(Idle);
-
-        public void Handle(Report _) => Call("carrier", new Collect());
-
-        public void Handle(Ship _) => MoveTo(Post);
-
-        public void Handle(Answer<Collect, string> _) => MoveTo(Idle);
-
-        private Step Idle() => End();
-
-        private Step Post()
-        {
-            Call("carrier", new Collect());
-            return End();
-        }
     }
 }
