@@ -4,8 +4,9 @@ namespace ActorPhysics.Entities;
 public sealed record CallOptions
 {
     /// <summary>
-    /// The idempotency key that the other system gets, such as an invoice's id: up to 255 printable ASCII characters.
-    /// Unlike a derived key, it is the same after every restore and put-back. Null for a derived one.
+    /// The idempotency key that the other system gets, such as an invoice's id. Unlike a derived key, it is the same
+    /// after every restore and put-back. One that is not plain ASCII, or has over 255 characters, is sent as its
+    /// SHA-256.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 

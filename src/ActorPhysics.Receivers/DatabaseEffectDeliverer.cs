@@ -17,7 +17,8 @@ public sealed class DatabaseEffectDeliverer(
     public async Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(delivery);
-        var effect = new IncomingEffect(source, delivery.Key, delivery.Token, delivery.Effect.EmittedAt, delivery.Effect.Payload)
+        var effect = new IncomingEffect(
+            source, delivery.Key, delivery.Token, delivery.Effect.EmittedAt, delivery.Effect.Payload)
         {
             Certificate = delivery.Certificate,
         };

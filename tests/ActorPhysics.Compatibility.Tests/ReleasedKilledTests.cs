@@ -10,7 +10,6 @@ using ActorPhysics.Entities;
 using ActorPhysics.Nodes.Backup.Archive;
 using ActorPhysics.Nodes.Backup.Restore;
 using ActorPhysics.Nodes.Backup.Stores;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Outbox;
 
@@ -82,7 +81,8 @@ public sealed class ReleasedKilledTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Template))]
-    public async Task A_killed_import_keeps_the_timers_paused_until_a_new_export_is_put_back(string version, string host)
+    public async Task A_killed_import_keeps_the_timers_paused_until_a_new_export_is_put_back(
+        string version, string host)
     {
         await using WorkNode node = await OpenAsync(version, host, KilledSet.Import);
         Assert.Equal("anna 100, bert 1115, carl 100, dora 120", await Bank.BalancesAsync(node.Entities));
@@ -94,7 +94,8 @@ public sealed class ReleasedKilledTests : IDisposable
         var tool = new CommandLine(Path.Combine(AppContext.BaseDirectory, "actorphysics.dll"));
         string export = Path.Combine(_folder, KilledSet.ExportFile);
         string[] cluster = ["--nodes", node.ClientAddress, "--timeout", "2m"];
-        Exception refusal = await Record.ExceptionAsync(() => tool.RunAsync(["entities", "import", export, "--force", .. cluster]));
+        Exception refusal =
+            await Record.ExceptionAsync(() => tool.RunAsync(["entities", "import", export, "--force", .. cluster]));
         Assert.Contains("actorphysics entities export TYPE --backup", refusal.Message, StringComparison.Ordinal);
 
         string time = JsonElement.Parse(File.ReadLines(export).First()).GetProperty("asOf").GetString()!;
@@ -106,7 +107,8 @@ public sealed class ReleasedKilledTests : IDisposable
         }
 
         // That release has not noted when an entity began, so --delete-newer takes only those that are deleted.
-        foreach (string line in (await tool.RunAsync(["entities", "list", "payslip", "--json", .. cluster])).Trim().Split('\n'))
+        foreach (string line in (await tool.RunAsync(["entities", "list", "payslip", "--json", .. cluster])).Trim()
+            .Split('\n'))
         {
             string id = JsonElement.Parse(line).GetProperty("id").GetString()!;
             await tool.RunAsync(["entities", "delete", "payslip", id, "--force", .. cluster]);
@@ -165,7 +167,8 @@ public sealed class ReleasedKilledTests : IDisposable
     private async Task CheckBankAsync(WorkNode node, string quickFee)
     {
         EntityClient entities = node.Entities;
-        await EntityContents.UntilAsync(async () => (await Bank.SubscriptionAsync(entities)).Paid.Count >= Subscription.Instalments);
+        await EntityContents.UntilAsync(
+            async () => (await Bank.SubscriptionAsync(entities)).Paid.Count >= Subscription.Instalments);
 
         // A timer that goes on here gets a record of the periods that it has missed since the data was written.
         await EntityContents.UntilAsync(async () => (await OutboxesAsync(node)).SelectMany(page => page.Queues)

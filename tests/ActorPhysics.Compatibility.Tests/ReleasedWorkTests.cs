@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json;
 using ActorPhysics.Client;
-using ActorPhysics.Client.Outbox;
 using ActorPhysics.Compatibility.Tests.Entities;
 using ActorPhysics.Compatibility.Tests.Service;
 using ActorPhysics.Compatibility.Tests.Work;
@@ -14,7 +13,6 @@ using ActorPhysics.Nodes.Backup.Restore;
 using ActorPhysics.Nodes.Backup.Stores;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Testing;
 using static ActorPhysics.Compatibility.Tests.Work.WorkContents;
 

@@ -41,7 +41,10 @@ public sealed class ExportedTransactionTests
         IReadOnlyCollection<ByteString> named = BackupStates.Read(
             LaterErasureTests.BackupOf(_shards),
             ByteString.CopyFromUtf8("t/"),
-            entity => lines.Add($"{entity.Row.Key.ToStringUtf8()} {entity.Row.State.ToStringUtf8()} {entity.Contents.Timers!.Length}"));
+            entity =>
+                lines.Add(
+                    $"{entity.Row.Key.ToStringUtf8()} {entity.Row.State.ToStringUtf8()} "
+                    + $"{entity.Contents.Timers!.Length}"));
 
         Assert.Equal(hasCommitted ? [$"t/a {After} 1", $"t/b {After} 1"] : [$"t/a {Before} 0"], lines.Order(StringComparer.Ordinal));
         Assert.Empty(named);

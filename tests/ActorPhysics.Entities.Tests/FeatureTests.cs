@@ -134,7 +134,8 @@ public sealed partial class FeatureTests
             new BackupSections("", manifest, _ => new MemoryStream(state.ToArray())),
             Bytes(Person),
             entity => export.AddRange(
-                FrozenEntities.PagesOf(entity.Contents).Append<IMessage>(entity.Row).SelectMany(part => part.ToByteArray())));
+                FrozenEntities.PagesOf(entity.Contents).Append<IMessage>(entity.Row)
+                    .SelectMany(part => part.ToByteArray())));
         HashSet<string> exported = SecretsIn([Encoding.Latin1.GetString([.. export])]);
 
         string[] declared = [.. Moving.Where(table => table.IsExported).SelectMany(table => RowsOf(_shard.Machine, table.Id))];
@@ -274,7 +275,8 @@ public sealed partial class FeatureTests
     /// <summary>A new feature stores a text of the form "secret-word!" here.</summary>
     private void Fill(string entity)
     {
-        var question = new Send { Entity = Bytes("t/other"), Message = MessageWith("secret-question!"), WantsAnswer = true };
+        var question =
+            new Send { Entity = Bytes("t/other"), Message = MessageWith("secret-question!"), WantsAnswer = true };
         var call = new Send { Destination = "cards", Message = MessageWith("secret-message!"), Name = "pay", Deadline = TestShard.Start + 60_000 };
         var item = new Item { Key = Bytes("k"), Value = Bytes("secret-item!") };
         Commit(entity, new Outcome

@@ -166,7 +166,8 @@ public sealed class LaterErasureTests
     [InlineData(0, 6, true)]
     [InlineData(0, 8, false)]
     [InlineData(1, 0, false)]
-    public void A_message_in_the_week_after_a_restore_is_refused_until_it_is_requeued(uint requeues, uint days, bool isRefused)
+    public void A_message_in_the_week_after_a_restore_is_refused_until_it_is_requeued(
+        uint requeues, uint days, bool isRefused)
     {
         ByteString receipt = EffectIds.ReceiptOf(new OwedItem { Id = EffectIds.OfClock(5, ""), ClosedReceipts = requeues });
         var call = new EntityCall { Queued = new Queued { Since = 900 }, Origin = new Origin { Receipt = receipt } };
@@ -174,7 +175,8 @@ public sealed class LaterErasureTests
         ulong now = 900 + (days * 86_400_000UL);
         var outcome = new Outcome { State = ByteString.CopyFromUtf8(Secret) };
 
-        Exception? refusal = Record.Exception(() => LateMessages.RequireNoReturn(call, marks, exists: false, outcome, now));
+        Exception? refusal =
+            Record.Exception(() => LateMessages.RequireNoReturn(call, marks, exists: false, outcome, now));
 
         Assert.Equal(isRefused, refusal is RefusedException);
     }

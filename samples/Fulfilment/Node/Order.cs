@@ -6,14 +6,12 @@ namespace ActorPhysics.Samples.Fulfilment;
 internal sealed class Order : Process<OrderState>
 {
     private const int MaximumLines = 100;
-    private const int MaximumIdLength = 200;
 
     private static readonly TimeSpan ReservationTimeout = TimeSpan.FromMinutes(5);
 
     public void Handle(Place place)
     {
         Require(!Exists, "The order is already placed.");
-        Require(FitsInKeys(Id), $"An order's id has up to {MaximumIdLength} ASCII characters, and no spaces.");
         Require(place.Lines.Count is > 0 and <= MaximumLines, $"An order has 1 to {MaximumLines} lines.");
         Require(place.Lines.DistinctBy(line => line.Article).Count() == place.Lines.Count, "An article may be in one line only.");
         Require(place.ApprovalWindow > TimeSpan.Zero, "The approval window must be positive.");
@@ -62,10 +60,6 @@ internal sealed class Order : Process<OrderState>
             throw new RefusedException(refusal);
         }
     }
-
-    /// <summary>The id becomes a part of the idempotency keys of the order's payments.</summary>
-    private static bool FitsInKeys(string id) =>
-        id.Length <= MaximumIdLength && id.All(each => each is >= '!' and <= '~');
 
     /// <summary>A key that names the order is the same after a restore or a put-back.</summary>
     private CallOptions KeyFor(string payment) => new() { IdempotencyKey = $"{payment}:{Id}" };

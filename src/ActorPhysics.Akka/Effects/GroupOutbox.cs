@@ -58,7 +58,9 @@ public sealed class GroupOutbox(IActorRef group)
     /// <inheritdoc cref="PauseAsync"/>
     public Task ResumeAsync(string? queue) => Orders.SetPausedAsync(queue, isPaused: false);
 
-    /// <summary>Lets the effects go out that wait after a restore or a forced recovery, and all that follow them.</summary>
+    /// <summary>
+    /// Lets the effects go out that wait after a restore or a forced recovery, and all that follow them.
+    /// </summary>
     /// <param name="queue">A destination; null for all of them.</param>
     public Task ReleaseAsync(string? queue) => Orders.ReleaseAsync(queue);
 

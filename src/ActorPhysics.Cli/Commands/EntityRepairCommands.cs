@@ -59,7 +59,9 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         const string Description = "Set or put back many entities. Example: actorphysics entities import wallets.jsonl --dry-run";
         var newer = new Option<string[]>("--delete-newer")
         {
-            Description = "In a put-back, delete the entities of this TYPE or TYPE/PREFIX that began after the backup. Repeatable.",
+            Description =
+                "In a put-back, delete the entities of this TYPE or TYPE/PREFIX that began after the backup. "
+                + "Repeatable.",
         };
         var command = new Command("import", Description)
         {
@@ -81,7 +83,8 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
             try
             {
                 IEnumerable<ByteString> keys = lines.GoodLines.Select(static each => each.Line.Key).Concat(prefixes);
-                await CheckReadersAsync(parsed, repairer, () => keys.Select(ReaderCheck.TypeOf).ToHashSet(), cancellation);
+                await CheckReadersAsync(
+                    parsed, repairer, () => keys.Select(ReaderCheck.TypeOf).ToHashSet(), cancellation);
             }
             catch (RefusedException refusal)
             {

@@ -100,7 +100,8 @@ internal static class OutboxCommand
 
         if (ImportMarks.HoldMessages(page.Paused))
         {
-            Console.WriteLine("import: one of release 0.6.0 keeps its entities apart until 'actorphysics outbox resume --timers'");
+            Console.WriteLine(
+                "import: one of release 0.6.0 keeps its entities apart until 'actorphysics outbox resume --timers'");
         }
 
         foreach (QueueStatus queue in page.Queues)

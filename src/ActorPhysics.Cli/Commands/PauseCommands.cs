@@ -78,7 +78,10 @@ internal static class PauseCommands
         return ExitCodes.Failed;
     }
 
-    /// <summary>An operator who pauses the timers takes them over from an import of release 0.6.0. To resume them also ends its hold on messages.</summary>
+    /// <summary>
+    /// An operator who pauses the timers takes them over from an import of release 0.6.0. To resume them also ends its
+    /// hold on messages.
+    /// </summary>
     private static List<SetPaused> StepsOf(SetPaused control, PausedQueues paused)
     {
         List<SetPaused> steps = control.IsInForce(paused) ? [] : [control];
@@ -105,7 +108,8 @@ internal static class PauseCommands
 
         if (!control.IsPaused && Array.Exists(pages, page => page.Waiting is { Rewinds.Count: > 0 }))
         {
-            Console.WriteLine("Work still waits for the release of a restore or a put-back. See 'actorphysics waiting'.");
+            Console.WriteLine(
+                "Work still waits for the release of a restore or a put-back. See 'actorphysics waiting'.");
         }
 
         // Groups learn the names of destinations only from their effects, so a misspelt one cannot be refused.

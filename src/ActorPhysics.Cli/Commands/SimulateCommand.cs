@@ -58,7 +58,8 @@ internal static class SimulateCommand
         command.Options.Add(entityRuntime);
         var rewinds = new Option<bool>("--rewinds")
         {
-            Description = "Simulate put-backs and restores of entities, with crashes, splits, erasures and killed imports.",
+            Description =
+                "Simulate put-backs and restores of entities, with crashes, splits, erasures and killed imports.",
         };
         command.Options.Add(rewinds);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
@@ -104,7 +105,8 @@ internal static class SimulateCommand
             Option<bool> ofEntities = parsed.GetValue(rewinds) ? rewinds : entityRuntime;
             if (parsed.GetValue(ofEntities) && !RuntimeFeature.IsDynamicCodeSupported)
             {
-                throw new ArgumentException($"{ofEntities.Name} does not work in the Native AOT build, because entities need reflection");
+                throw new ArgumentException(
+                    $"{ofEntities.Name} does not work in the Native AOT build, because entities need reflection");
             }
 
             Option<bool> whole = parsed.GetValue(ofEntities) ? ofEntities : parsed.GetValue(world) ? world : assigned;
@@ -294,7 +296,8 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        string outputs = kind is " --assigned" or " --entity-runtime" or " --rewinds" or " --world" ? $" --trace seed-{failure.Plan.Seed}.txt"
+        string outputs = kind is " --assigned" or " --entity-runtime" or " --rewinds" or " --world"
+            ? $" --trace seed-{failure.Plan.Seed}.txt"
             : kind is " --causal" or " --escrow" || kind.StartsWith(" --byzantine", StringComparison.Ordinal) || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? ""
             : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");

@@ -24,7 +24,8 @@ internal static class ThawCommand
             foreach (EntityCounts type in await EntitiesCommand.CountAsync(caller, cancellation))
             {
                 ByteString prefix = ByteString.CopyFromUtf8($"{type.Type}/");
-                List<EntityRow> frozen = await EntityOwners.ReadAsync(caller, prefix, row => row.FrozenBy != 0, cancellation);
+                List<EntityRow> frozen =
+                    await EntityOwners.ReadAsync(caller, prefix, row => row.FrozenBy != 0, cancellation);
                 await Concurrently.ForEachAsync(
                     frozen, atOnce: 256, row => FrozenEntities.ThawAsync(caller, row.Key, row.FrozenBy, cancellation));
                 thawed += frozen.Count;
@@ -32,7 +33,8 @@ internal static class ThawCommand
 
             Console.WriteLine(thawed == 0
                 ? "no entity is frozen"
-                : $"{thawed} thawed. Some may be put back and others not, and 'actorphysics waiting' shows what the former send.");
+                : $"{thawed} thawed. Some may be put back and others not, and 'actorphysics waiting' shows what the "
+                + "former send.");
             return ExitCodes.Done;
         });
         return command;

@@ -29,7 +29,8 @@ internal sealed class WaitingChoice
         command.Add(Rewind);
     }
 
-    public bool HasFilter(ParseResult parsed) => (parsed.GetValue(Destination) ?? parsed.GetValue(Entity) ?? parsed.GetValue(Rewind)) is not null;
+    public bool HasFilter(ParseResult parsed) =>
+        (parsed.GetValue(Destination) ?? parsed.GetValue(Entity) ?? parsed.GetValue(Rewind)) is not null;
 
     /// <summary>An empty text, as from a variable that is not set, must not choose everything.</summary>
     public Func<WaitingCall, bool> FilterOf(ParseResult parsed)
@@ -42,7 +43,8 @@ internal sealed class WaitingChoice
         string? destination = parsed.GetValue(Destination);
         string? entity = parsed.GetValue(Entity);
         ulong? rewind = RewindOf(parsed);
-        return call => (destination ?? call.Destination) == call.Destination && (rewind ?? call.Item.Rewind) == call.Item.Rewind
+        return call =>
+            (destination ?? call.Destination) == call.Destination && (rewind ?? call.Item.Rewind) == call.Item.Rewind
             && (entity is null || Matches(call.Entity, entity));
     }
 
@@ -51,13 +53,16 @@ internal sealed class WaitingChoice
         null => null,
         "restore" => 0,
         "upgrade" => 1,
-        { Length: 16 } text when ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) => id,
-        var other => throw new ArgumentException($"--rewind takes 'restore', or the 16 digits of a put-back, and not '{other}'"),
+        { Length: 16 } text
+            when ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) => id,
+        var other => throw new ArgumentException(
+            $"--rewind takes 'restore', or the 16 digits of a put-back, and not '{other}'"),
     };
 
     private static bool Matches(string entity, string pattern) => pattern switch
     {
         [.. var start, '*'] => entity.StartsWith(start, StringComparison.Ordinal),
-        _ => entity == pattern || (!pattern.Contains('/', StringComparison.Ordinal) && entity.StartsWith($"{pattern}/", StringComparison.Ordinal)),
+        _ when pattern.Contains('/', StringComparison.Ordinal) => entity == pattern,
+        _ => entity == pattern || entity.StartsWith($"{pattern}/", StringComparison.Ordinal),
     };
 }

@@ -17,7 +17,8 @@ internal static class WaitingCommand
         access.RequestTimeout.Recursive = true;
         var choice = new WaitingChoice();
         Option<bool> json = JsonText.Option("Print one JSON object per line, and the summary on the error stream.");
-        const string Description = "Show, release or drop what waits after a restore or a put-back. Example: actorphysics waiting";
+        const string Description =
+            "Show, release or drop what waits after a restore or a put-back. Example: actorphysics waiting";
         var command = new Command("waiting", Description)
         {
             json, WaitingDecisions.CreateRelease(access), WaitingDecisions.CreateDrop(access),
@@ -71,8 +72,8 @@ internal static class WaitingCommand
 
         if (list.Frozen > 0)
         {
-            yield return $"{list.Frozen} entities are frozen. If their import no longer runs, run it again, or give it up with "
-                + "'actorphysics entities thaw'.";
+            yield return $"{list.Frozen} entities are frozen. If their import no longer runs, run it again, "
+                + "or give it up with 'actorphysics entities thaw'.";
         }
 
         if (list is { Lost.Count: 0, Calls.Count: 0, Frozen: 0 })

@@ -46,7 +46,8 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
         HashSet<string>? keys = await ReadKeysAsync(parsed, cancellation);
         if (parsed.GetValue(_all) == (keys is not null || _choice.HasFilter(parsed)))
         {
-            throw new ArgumentException("give either --all, or keys and filters: --keys, --destination, --entity, --rewind");
+            throw new ArgumentException(
+                "give either --all, or keys and filters: --keys, --destination, --entity, --rewind");
         }
 
         await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
@@ -58,13 +59,15 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
             return await ReleaseForGoodAsync(rewinds, parsed, list, chosen.Length, cancellation);
         }
 
-        int decided = await (isDrop ? rewinds.DropAsync(chosen, cancellation) : rewinds.ReleaseAsync(chosen, cancellation));
+        int decided =
+            await (isDrop ? rewinds.DropAsync(chosen, cancellation) : rewinds.ReleaseAsync(chosen, cancellation));
         Console.WriteLine($"{decided} {Done}, {list.Calls.Count - chosen.Length} others still wait");
         string[] unknown = [.. keys?.Except(chosen.Select(static call => call.Key)) ?? []];
         if (unknown is [var first, ..])
         {
             await Console.Error.WriteLineAsync(
-                TerminalText.Escape($"nothing waits under {unknown.Length} of the {keys!.Count} keys, such as '{first}'"),
+                TerminalText.Escape(
+                    $"nothing waits under {unknown.Length} of the {keys!.Count} keys, such as '{first}'"),
                 CancellationToken.None);
         }
 
@@ -81,7 +84,8 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
         ulong? rewind = _choice.RewindOf(parsed);
         if (rewind is not null && chosen == 0 && list.Lost.All(lost => lost.Rewind.Id != rewind))
         {
-            await Console.Error.WriteLineAsync($"nothing of '{parsed.GetValue(_choice.Rewind)}' waits for a release", CancellationToken.None);
+            await Console.Error.WriteLineAsync(
+                $"nothing of '{parsed.GetValue(_choice.Rewind)}' waits for a release", CancellationToken.None);
             return ExitCodes.Failed;
         }
 
@@ -90,8 +94,11 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
         {
             (_, 0) when list.Lost.Count == 0 => "nothing waits for a release",
             (null, _) => $"{chosen} released, and later work no longer waits",
-            (_, 0) => $"nothing waits for '{destination}' now, and later work for it will not. Check the name if you expected otherwise.",
-            _ => $"{chosen} released, and later work for '{destination}' no longer waits. 'waiting release --all' ends the wait.",
+            (_, 0) =>
+                $"nothing waits for '{destination}' now, and later work for it will not. Check the name if you "
+                + "expected otherwise.",
+            _ => $"{chosen} released, and later work for '{destination}' no longer waits. 'waiting release --all' "
+                + "ends the wait.",
         }));
         return ExitCodes.Done;
     }

@@ -45,7 +45,8 @@ internal sealed class BackupStateText
     /// <summary>Null if an import could not read the line, which the error stream then says.</summary>
     public static string? LineOf(BackupEntity entity, BackupSections backup)
     {
-        if (entity.Contents.Bytes < ByteLines.MaxLineBytes && EntityLine.Write(entity, backup.Manifest.TakenAt) is var line
+        if (entity.Contents.Bytes < ByteLines.MaxLineBytes
+            && EntityLine.Write(entity, backup.Manifest.TakenAt) is var line
             && Encoding.UTF8.GetByteCount(line) < ByteLines.MaxLineBytes - 1)
         {
             return line;

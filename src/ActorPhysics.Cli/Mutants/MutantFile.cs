@@ -83,8 +83,11 @@ internal sealed class MutantFile
     private string? SwarmOf(string? swarm) => swarm switch
     {
         null => null,
-        "assigned" or "byzantine" or "causal" or "entity-runtime" or "escrow" or "levels" or "levels spaces" or "rewinds" or "spaces" or "streams" or "world" => swarm,
-        _ => throw Error(0, $"'{swarm}' is no swarm: leave it out for groups, or write assigned, byzantine, causal, entity-runtime, escrow, levels, rewinds, spaces, streams or world"),
+        "assigned" or "byzantine" or "causal" or "entity-runtime" or "escrow" or "levels" or "levels spaces"
+            or "rewinds" or "spaces" or "streams" or "world" => swarm,
+        _ => throw Error(
+            0, $"'{swarm}' is no swarm: leave it out for groups, or write assigned, byzantine, causal, "
+                + "entity-runtime, escrow, levels, rewinds, spaces, streams or world"),
     };
 
     private bool SkipToNext()

@@ -101,7 +101,8 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         return [.. GroupsIn(reports).Select(group => (group, ReaderOf(group)))];
 
         Func<Task<OutboxPage?>> ReaderOf(GroupId group) =>
-            () => new OutboxClient(client, group).ReadUnlessEndedAsync(MembershipView.Of(group, reports), most, cancellation);
+            () => new OutboxClient(client, group)
+                .ReadUnlessEndedAsync(MembershipView.Of(group, reports), most, cancellation);
     }
 
     /// <summary>The groups with an outbox that the nodes host.</summary>

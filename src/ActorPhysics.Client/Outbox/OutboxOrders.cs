@@ -28,7 +28,8 @@ internal sealed class OutboxOrders(Func<CommandKind, byte[], Task<ReadOnlyMemory
         {
             order.Queue = queue.Length is > 0 and <= SetPaused.MaxNameLength
                 ? queue
-                : throw new ArgumentException($"The name of a queue has 1 to {SetPaused.MaxNameLength} characters.", nameof(queue));
+                : throw new ArgumentException(
+                    $"The name of a queue has 1 to {SetPaused.MaxNameLength} characters.", nameof(queue));
         }
 
         if (rewind is { } id)

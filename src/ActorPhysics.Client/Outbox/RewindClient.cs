@@ -10,7 +10,9 @@ namespace ActorPhysics.Client.Outbox;
 /// <summary>
 /// Lists, releases and drops what waits after a restore or a put-back, in all groups. See docs/operations/rewinds.md.
 /// </summary>
-/// <remarks>Each method throws a <see cref="RequestRefusedException"/> if a group does not serve, and can be repeated.</remarks>
+/// <remarks>
+/// Each method throws a <see cref="RequestRefusedException"/> if a group does not serve, and can be repeated.
+/// </remarks>
 public sealed class RewindClient(ActorPhysicsClient client)
 {
     // A split may move work between a listing and a decision.
@@ -20,19 +22,29 @@ public sealed class RewindClient(ActorPhysicsClient client)
     public async Task<WaitingList> ReadAsync(CancellationToken cancellation = default) =>
         ListOf(await new RewindSurvey(client, cancellation).ReadAsync(withItems: true).ConfigureAwait(false));
 
-    /// <summary>Lets these go out, each after the earlier ones of its order. Whatever follows from them waits again.</summary>
+    /// <summary>
+    /// Lets these go out, each after the earlier ones of its order. Whatever follows from them waits again.
+    /// </summary>
     /// <returns>How many of them were still waiting.</returns>
-    /// <exception cref="ArgumentException">One is a state machine's effect, which is released with its destination.</exception>
+    /// <exception cref="ArgumentException">
+    /// One is a state machine's effect, which is released with its destination.
+    /// </exception>
     public Task<int> ReleaseAsync(IEnumerable<WaitingCall> calls, CancellationToken cancellation = default) =>
         DecideAsync([.. calls], drops: false, cancellation);
 
-    /// <summary>Makes sure that these never go out. An entity that waits for an answer gets a failure in doubt.</summary>
+    /// <summary>
+    /// Makes sure that these never go out. An entity that waits for an answer gets a failure in doubt.
+    /// </summary>
     /// <returns>How many of them were still waiting.</returns>
     public Task<int> DropAsync(IEnumerable<WaitingCall> calls, CancellationToken cancellation = default) =>
         DecideAsync([.. calls], drops: true, cancellation);
 
-    /// <summary>Lets all go out that waits, and all that follows. Compare it with the receivers' records first.</summary>
-    /// <param name="destination">Only this one, or <c>$entity</c> for messages. Null ends the restores and put-backs.</param>
+    /// <summary>
+    /// Lets all go out that waits, and all that follows. Compare it with the receivers' records first.
+    /// </summary>
+    /// <param name="destination">
+    /// Only this one, or <c>$entity</c> for messages. Null ends the restores and put-backs.
+    /// </param>
     public Task ReleaseAllAsync(string? destination = null, CancellationToken cancellation = default) =>
         ReleaseAllAsync(destination, rewind: null, cancellation);
 
@@ -41,12 +53,14 @@ public sealed class RewindClient(ActorPhysicsClient client)
         var survey = new RewindSurvey(client, cancellation);
         for (int round = 0; round < MaxRounds; round++)
         {
-            SortedDictionary<GroupId, WaitingPage> pages = await survey.ReadAsync(withItems: true).ConfigureAwait(false);
+            SortedDictionary<GroupId, WaitingPage> pages =
+                await survey.ReadAsync(withItems: true).ConfigureAwait(false);
             if (pages.Values.Any(static page => page.Frozen > 0))
             {
                 throw new RequestRefusedException(
                     ResponseOutcome.Refused,
-                    "A put-back has not ended. Wait for it, run it again, or give it up with 'actorphysics entities thaw'.");
+                    "A put-back has not ended. Wait for it, run it again, or give it up with "
+                    + "'actorphysics entities thaw'.");
             }
 
             GroupId[] open =
@@ -60,17 +74,21 @@ public sealed class RewindClient(ActorPhysicsClient client)
             await DecideOnceAsync(letters, drops: false, cancellation).ConfigureAwait(false);
             foreach (GroupId group in open)
             {
-                await new OutboxClient(client, group).ReleaseAsync(destination, rewind, cancellation).ConfigureAwait(false);
+                await new OutboxClient(client, group).ReleaseAsync(destination, rewind, cancellation)
+                    .ConfigureAwait(false);
             }
         }
 
-        throw new RequestRefusedException(ResponseOutcome.Unavailable, "Some groups keep holding their work. Try again.");
+        throw new RequestRefusedException(
+            ResponseOutcome.Unavailable, "Some groups keep holding their work. Try again.");
 
         // A restore holds no messages.
         bool IsOpen(OpenRewind each) => (rewind ?? each.Id) == each.Id && (destination is null
-            || (!each.Released.Contains(destination) && (each.Id != ReleaseControl.RestoreId || OwedQueues.IsDestination(destination))));
+            || (!each.Released.Contains(destination)
+                && (each.Id != ReleaseControl.RestoreId || OwedQueues.IsDestination(destination))));
 
-        bool IsCovered(WaitingItem item) => (rewind ?? item.Rewind) == item.Rewind && (destination ?? item.Queue) == item.Queue;
+        bool IsCovered(WaitingItem item) =>
+            (rewind ?? item.Rewind) == item.Rewind && (destination ?? item.Queue) == item.Queue;
     }
 
     internal static WaitingList ListOf(IReadOnlyDictionary<GroupId, WaitingPage> pages)
@@ -79,7 +97,8 @@ public sealed class RewindClient(ActorPhysicsClient client)
             .GroupBy(static rewind => rewind.Id)
             .Select(static parts => new LostPeriod(Join([.. parts])))
             .OrderBy(static period => period.Rewind.LostTo);
-        IEnumerable<WaitingCall> calls = pages.SelectMany(static each => each.Value.Items.Select(item => new WaitingCall(each.Key, item)))
+        IEnumerable<WaitingCall> calls =
+            pages.SelectMany(static each => each.Value.Items.Select(item => new WaitingCall(each.Key, item)))
             .OrderBy(static call => call.Destination, StringComparer.Ordinal)
             .ThenBy(static call => call.Entity, StringComparer.Ordinal);
         return new WaitingList([.. lost], [.. calls], pages.Values.Sum(static page => page.Frozen));
@@ -102,7 +121,8 @@ public sealed class RewindClient(ActorPhysicsClient client)
         if (!drops && Array.Find(calls, static call => call.Item.HasEffectNumber) is { } effect)
         {
             throw new ArgumentException(
-                $"{effect.Key} is an effect of a state machine. Drop those that must not go out, and release '{effect.Destination}'.",
+                $"{effect.Key} is an effect of a state machine. Drop those that must not go out, and release "
+                + $"'{effect.Destination}'.",
                 nameof(calls));
         }
 
@@ -112,11 +132,15 @@ public sealed class RewindClient(ActorPhysicsClient client)
         {
             Array.ForEach(calls, call => asked[IdentityOf(call)] = call.Group);
             decided += await DecideOnceAsync(calls, drops, cancellation).ConfigureAwait(false);
-            IEnumerable<WaitingCall> left = decided >= asked.Count ? [] : (await ReadAsync(cancellation).ConfigureAwait(false)).Calls;
-            calls = [.. left.Where(call => asked.TryGetValue(IdentityOf(call), out GroupId former) && former != call.Group)];
+            calls = decided >= asked.Count
+                ? []
+                : [.. (await ReadAsync(cancellation).ConfigureAwait(false)).Calls.Where(HasMoved)];
         }
 
         return decided;
+
+        bool HasMoved(WaitingCall call) =>
+            asked.TryGetValue(IdentityOf(call), out GroupId former) && former != call.Group;
     }
 
     private async Task<int> DecideOnceAsync(WaitingCall[] calls, bool drops, CancellationToken cancellation)
@@ -135,7 +159,8 @@ public sealed class RewindClient(ActorPhysicsClient client)
         return decided;
     }
 
-    private static async Task<int> DecideAsync(OutboxClient outbox, WaitingItem[] items, bool drops, CancellationToken cancellation)
+    private static async Task<int> DecideAsync(
+        OutboxClient outbox, WaitingItem[] items, bool drops, CancellationToken cancellation)
     {
         if (items[0].Address is not null)
         {
@@ -156,5 +181,7 @@ public sealed class RewindClient(ActorPhysicsClient client)
     }
 
     private static EffectId IdOf(string text) =>
-        EffectId.TryParse(text, out EffectId id) ? id : throw new ReplyUnreadableException("expected an effect id.", default);
+        EffectId.TryParse(text, out EffectId id)
+            ? id
+            : throw new ReplyUnreadableException("expected an effect id.", default);
 }

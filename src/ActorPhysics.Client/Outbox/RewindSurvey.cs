@@ -8,7 +8,9 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Client.Outbox;
 
-/// <summary>Reads what waits in every group. It fails where it would have to leave a group or a range of keys out.</summary>
+/// <summary>
+/// Reads what waits in every group. It fails where it would have to leave a group or a range of keys out.
+/// </summary>
 internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken cancellation)
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
@@ -40,7 +42,8 @@ internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken 
         SortedDictionary<GroupId, WaitingPage> pages = [];
         foreach (GroupId[] some in groups.Chunk(16))
         {
-            WaitingPage[] read = await Task.WhenAll(some.Select(group => ReadGroupAsync(group, withItems))).ConfigureAwait(false);
+            WaitingPage[] read =
+                await Task.WhenAll(some.Select(group => ReadGroupAsync(group, withItems))).ConfigureAwait(false);
             foreach ((GroupId group, WaitingPage page) in some.Zip(read))
             {
                 pages[group] = page;
@@ -69,7 +72,8 @@ internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken 
     }
 
     private async Task<WaitingPage> ReadPageAsync(GroupId group, ByteString? from) =>
-        (await new OutboxClient(client, group) { WaitingFrom = from }.ReadAsync(most: 0, cancellation).ConfigureAwait(false)).Waiting
+        (await new OutboxClient(client, group) { WaitingFrom = from }.ReadAsync(most: 0, cancellation)
+            .ConfigureAwait(false)).Waiting
         ?? throw new RequestRefusedException(
             ResponseOutcome.Refused, $"A node of release 0.6.0 leads {group}. Finish the upgrade first.");
 

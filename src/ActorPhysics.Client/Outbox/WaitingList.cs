@@ -46,7 +46,8 @@ public sealed class LostPeriod
         _ => $"{rewind:x16}",
     };
 
-    private static DateTimeOffset? TimeOf(ulong ms) => ms == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)ms);
+    private static DateTimeOffset? TimeOf(ulong ms) =>
+        ms == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)ms);
 }
 
 /// <summary>A call, an effect, or a message to an entity that was not put back.</summary>

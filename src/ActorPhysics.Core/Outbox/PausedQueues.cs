@@ -43,7 +43,8 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
         this with { Released = None.Exceptions, LostFrom = EarlierLoss(lostFrom) };
 
     /// <summary>These pauses with the hold of the others.</summary>
-    public PausedQueues WithHoldOf(PausedQueues other) => this with { Released = other.Released, LostFrom = other.LostFrom };
+    public PausedQueues WithHoldOf(PausedQueues other) =>
+        this with { Released = other.Released, LostFrom = other.LostFrom };
 
     public PausedQueues Releasing(IEnumerable<string> queues) =>
         Released is null ? this : this with { Released = Released.Union(queues.Where(IsDestination)) };
@@ -66,7 +67,8 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
             (united, queue) => united.With(queue, IsPausedByOperator(queue) || other.IsPausedByOperator(queue)));
         return other.Released is null
             ? pauses.WithHoldOf(this)
-            : pauses.Rewound(EarlierLoss(other.LostFrom)).Releasing(Released?.Intersect(other.Released) ?? other.Released);
+            : pauses.Rewound(EarlierLoss(other.LostFrom))
+                .Releasing(Released?.Intersect(other.Released) ?? other.Released);
     }
 
     private static bool IsDestination(string queue) => OwedQueues.IsDestination(queue) && !ImportMarks.IsOne(queue);

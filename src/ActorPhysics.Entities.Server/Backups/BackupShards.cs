@@ -99,11 +99,14 @@ internal sealed class BackupShards(
         }
     }
 
-    /// <summary>Does all remaining steps of the erasures and put-backs in a copy of a shard, and returns their context.</summary>
+    /// <summary>
+    /// Does all remaining steps of the erasures and put-backs in a copy of a shard, and returns their context.
+    /// </summary>
     public static ApplyContext FinishRemovals(ReplicatedState shard)
     {
         EntityTables tables = ((EntityMachine)shard.Machine).Tables;
-        bool hasOnlyRepeatedErasures = tables.Catalog.LastErasure != 0 && shard.MachineVersion < EntityVersions.Release05;
+        bool hasOnlyRepeatedErasures = tables.Catalog.LastErasure != 0
+            && shard.MachineVersion < EntityVersions.Release05;
         ApplyContext context = hasOnlyRepeatedErasures
             ? FixedRules.OfRepeatedErasure(shard.Applied, shard.Time)
             : new ApplyContext(shard.Applied, Ordinal: default, shard.Time) { MachineVersion = shard.MachineVersion };

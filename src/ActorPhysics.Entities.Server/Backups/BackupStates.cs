@@ -149,6 +149,7 @@ internal sealed class BackupStates
         }
 
         IEnumerable<ByteString> Owners() =>
-            RewindListing.ReadOwners(machine.Tables, _prefix, _prefix.ToByteArray()).TakeWhile(key => IsWanted(key.Span));
+            RewindListing.ReadOwners(machine.Tables, _prefix, _prefix.ToByteArray())
+                .TakeWhile(key => IsWanted(key.Span));
     }
 }

@@ -122,8 +122,13 @@ internal sealed class OwnedContents
         }
     }
 
-    private IEnumerable<CollectionEdits> ReadCollections(EntityRow row) => row.Collections.Select(stored =>
-        new CollectionEdits { Name = stored.Name, IsList = stored.IsList, Items = { ItemRows.ReadAll(_tables, row.Key, stored) } });
+    private IEnumerable<CollectionEdits> ReadCollections(EntityRow row) =>
+        row.Collections.Select(stored => new CollectionEdits
+        {
+            Name = stored.Name,
+            IsList = stored.IsList,
+            Items = { ItemRows.ReadAll(_tables, row.Key, stored) },
+        });
 
     /// <summary>The entity's own lane comes first, because a call that is ending adds its answer to that.</summary>
     private IEnumerable<OwedItem> ReadPending(ByteString key)
@@ -172,8 +177,12 @@ internal sealed class OwnedContents
         return rows;
     }
 
-    private OwnedRow[] ReadStepAnswers(ByteString key) =>
-        _tables.Store.TryGet(StepsFeature.KeyOf(key.Span), out ReadOnlyMemory<byte> value)
-            ? [new OwnedRow { Plain = new PlainRow { Table = (uint)EntityTable.StepAnswers, Value = ByteString.CopyFrom(value.Span) } }]
-            : [];
+    private IEnumerable<OwnedRow> ReadStepAnswers(ByteString key)
+    {
+        if (_tables.Store.TryGet(StepsFeature.KeyOf(key.Span), out ReadOnlyMemory<byte> value))
+        {
+            var plain = new PlainRow { Table = (uint)EntityTable.StepAnswers, Value = ByteString.CopyFrom(value.Span) };
+            yield return new OwnedRow { Plain = plain };
+        }
+    }
 }

@@ -45,10 +45,13 @@ internal static class UnfinishedErasures
 
     public static void NoteLostCommit(EntityTables tables, Tombstone erasure, LogTime now) => Add(tables, erasure, erasure.Key, LostCommit, now);
 
-    /// <summary>Whether a restore has repeated the entity's last erasure, and an operator has brought the entity back since.</summary>
+    /// <summary>
+    /// Whether a restore has repeated the entity's last erasure, and an operator has brought the entity back since.
+    /// </summary>
     public static bool IsPutBack(EntityTables tables, ReadOnlySpan<byte> entity, Tombstone? erasure) =>
         erasure is { IsRepeated: true } && tables.Rows.ReadHead(entity).Version != 0
-        && (Members.Find(tables, entity)?.ReplacedClock > erasure.Clock || PutBacksFeature.TokenOf(tables, entity) != 0);
+        && (Members.Find(tables, entity)?.ReplacedClock > erasure.Clock
+            || PutBacksFeature.TokenOf(tables, entity) != 0);
 
     /// <summary>Whether the entity's last erasure has a note. Its id follows from its text, of which there are few.</summary>
     public static bool HasNote(EntityTables tables, ReadOnlySpan<byte> entity, Tombstone? erasure)

@@ -233,7 +233,8 @@ internal sealed class Batch(
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
             StoredState given = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =
-                await known.RunAsync(known.IdOf(owner.Key), given, call.Call.Message, services, now: now).ConfigureAwait(false);
+                await known.RunAsync(known.IdOf(owner.Key), given, call.Call.Message, services, now: now)
+                    .ConfigureAwait(false);
             if (isLate)
             {
                 bool outlasts = known.FindHandler(call.Call.Message.Name)?.OutlastsErasure == true;

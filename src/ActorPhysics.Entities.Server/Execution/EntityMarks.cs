@@ -53,7 +53,8 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure)
             Member = Members.Find(tables, entity),
             RewoundAt = RewindsFeature.RewoundAt(tables, paused, entity),
         };
-        if (batch[0].Origin is { TimerToken: not 0 } origin && TimerRows.FindAwaited(tables, entity, origin) is { } timer)
+        if (batch[0].Origin is { TimerToken: not 0 } origin
+            && TimerRows.FindAwaited(tables, entity, origin) is { } timer)
         {
             bool repeats = timer is not { PeriodMs: 0, Schedule: null };
             marks = marks with { Firing = EffectIds.OfFiring(entity, timer), FiringRepeats = repeats };
@@ -87,6 +88,9 @@ internal readonly record struct EntityMarks(bool AreRead, Tombstone? Erasure)
     /// <summary>Adds an answer that the shard has not logged, as the machine would have noted it.</summary>
     public static WaitEnds? EndsFor(EntityCall call, WaitEnds? ends) =>
         ends is { Answers.Count: 0 } && call is { Settles.HasEarlyAnswer: true, Message.StepTag: not 0 }
-            ? new WaitEnds(ends) { Answers = { new StepAnswer { Tag = call.Message.StepTag, Time = call.Origin.SentAt } } }
+            ? new WaitEnds(ends)
+            {
+                Answers = { new StepAnswer { Tag = call.Message.StepTag, Time = call.Origin.SentAt } },
+            }
             : ends;
 }

@@ -78,7 +78,8 @@ internal static class LateMessages
     /// <exception cref="RefusedException">The message was sent before the erasure, and its handler stores something.</exception>
     public static void RequireNoReturn(EntityCall call, EntityMarks marks, bool exists, Outcome outcome, ulong nowMs)
     {
-        if (marks.Erasure is not { } erasure || call.Queued is not { Number: 0 } queued || outcome.Erases || !Stores(outcome))
+        if (marks.Erasure is not { } erasure || call.Queued is not { Number: 0 } queued || outcome.Erases
+            || !Stores(outcome))
         {
             return;
         }

@@ -12,7 +12,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Execution;
 
 /// <summary>
-/// Turns an operator's put, delete or put-back into an outcome, in place of a handler. The present state may be unreadable.
+/// Turns an operator's put, delete or put-back into an outcome, in place of a handler. The present state may be
+/// unreadable.
 /// The outcome is committed like any other, so indexes, unique values and watches follow.
 /// </summary>
 internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMarks marks, DateTimeOffset now)
@@ -59,7 +60,8 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         if (types.Find(call.Key.Span) is { IsProcess: true } type)
         {
             bool hasHistory = version != 0 || marks.HasReceipts;
-            outcome.Timers.Add(ProcessRepair.TimersAfterEdit(type, type.IdOf(call.Key), before.Bytes, after, hasHistory, now));
+            outcome.Timers.Add(
+                ProcessRepair.TimersAfterEdit(type, type.IdOf(call.Key), before.Bytes, after, hasHistory, now));
         }
 
         return (outcome, new StoredState(after, Items: before.Items));
@@ -150,7 +152,8 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call, EntityMark
         bool isOfNewEntity = version != 0 && (!Repair.HasForm || Repair.Version == version);
         if (!isOfNewEntity)
         {
-            string reason = $"It was erased at {TextOf(erasure.Time)}. To bring it back all the same, pass --with-erased.";
+            string reason =
+                $"It was erased at {TextOf(erasure.Time)}. To bring it back all the same, pass --with-erased.";
             throw new RefusedException(reason) { Kind = RefusalKind.Erased };
         }
     }

@@ -1,6 +1,8 @@
 namespace ActorPhysics.Entities.Server.Import;
 
-/// <summary>Keeps many requests under way. Unlike <see cref="Parallel"/> it takes no threads, so a simulation can run it.</summary>
+/// <summary>
+/// Keeps many requests under way. Unlike <see cref="Parallel"/> it takes no threads, so a simulation can run it.
+/// </summary>
 internal static class Concurrently
 {
     /// <summary>After a fault it begins no more, and throws once the others have ended.</summary>

@@ -13,8 +13,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Import;
 
 /// <summary>
-/// What a line from a backup has beside its state. An item is its stored text in a string, whose white space and numbers
-/// no tool for JSON changes.
+/// What a line from a backup has beside its state. An item is its stored text in a string, whose white space and
+/// numbers no tool for JSON changes.
 /// </summary>
 /// <param name="Timers">Those that handlers have set; null to keep the present ones.</param>
 /// <param name="Work">The pending work, dead letters and receipts, which nobody can edit.</param>
@@ -30,7 +30,8 @@ internal sealed record EntityContents(CollectionEdits[] Collections, TimerRow[]?
 
     public static EntityContents None => new([], [], new OwnedWork());
 
-    public long Bytes => Collections.SelectMany(static each => each.Items).Concat<IMessage>(Timers ?? []).Concat(Work.Rows)
+    public long Bytes =>
+        Collections.SelectMany(static each => each.Items).Concat<IMessage>(Timers ?? []).Concat(Work.Rows)
         .Sum(static row => (long)row.CalculateSize());
 
     /// <summary>The members, each after a comma.</summary>
@@ -68,8 +69,10 @@ internal sealed record EntityContents(CollectionEdits[] Collections, TimerRow[]?
         return new EntityContents(
             line.TryGetProperty(CollectionsMember, out JsonElement collections)
                 ? ReadEach(collections, CollectionsMember, ReadCollection)
-                : throw new FormatException($"It lacks '{CollectionsMember}', which a put-back replaces with the state."),
-            line.TryGetProperty(TimersMember, out JsonElement timers) ? ReadEach(timers, TimersMember, ReadTimer) : null,
+                : throw new FormatException(
+                    $"It lacks '{CollectionsMember}', which a put-back replaces with the state."),
+            line.TryGetProperty(TimersMember, out JsonElement timers) ? ReadEach(timers, TimersMember, ReadTimer)
+                : null,
             work);
     }
 
@@ -78,7 +81,8 @@ internal sealed record EntityContents(CollectionEdits[] Collections, TimerRow[]?
         XxHash64.Hash(work, (long)XxHash64.HashToUInt64(key.Span, (long)asOf));
 
     private static OwnedWork? ReadWork(JsonElement text, ByteString key, ulong asOf) =>
-        text.ValueKind == JsonValueKind.String && text.TryGetBytesFromBase64(out byte[]? bytes) && bytes.Length >= sizeof(ulong)
+        text.ValueKind == JsonValueKind.String && text.TryGetBytesFromBase64(out byte[]? bytes)
+            && bytes.Length >= sizeof(ulong)
         && bytes.AsSpan().StartsWith(SealOf(key, asOf, bytes.AsSpan(sizeof(ulong))))
             ? EntityRequests.Parse(OwnedWork.Parser, bytes.AsSpan(sizeof(ulong)))
             : null;

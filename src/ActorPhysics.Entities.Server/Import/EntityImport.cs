@@ -7,7 +7,10 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Server.Import;
 
-/// <summary>Applies or tries the lines of a file, in an order that their unique values allow. A bad line is named, and the others go on.</summary>
+/// <summary>
+/// Applies or tries the lines of a file, in an order that their unique values allow. A bad line is named, and the
+/// others go on.
+/// </summary>
 internal sealed class EntityImport(EntityRepairer repairer, TextWriter output, TextWriter notes)
 {
     private const int LinesPerReport = 10_000;
@@ -52,7 +55,8 @@ internal sealed class EntityImport(EntityRepairer repairer, TextWriter output, T
         finally
         {
             string changed = repairer.IsDryRun ? "would change" : "changed";
-            await output.WriteLineAsync($"{_changed} {changed}, {_unchanged} unchanged, {_bad} refused", CancellationToken.None)
+            await output.WriteLineAsync(
+                $"{_changed} {changed}, {_unchanged} unchanged, {_bad} refused", CancellationToken.None)
                 .ConfigureAwait(false);
         }
     }
@@ -178,7 +182,8 @@ internal sealed class EntityImport(EntityRepairer repairer, TextWriter output, T
 
             try
             {
-                bool isChanged = repairer.IsDryRun || await ApplyTogetherAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation)
+                bool isChanged = repairer.IsDryRun
+                    || await ApplyTogetherAsync([.. step.Select(line => _blocked[line.Number].Line)], cancellation)
                     .ConfigureAwait(false);
                 foreach (PlannedLine line in step)
                 {

@@ -49,8 +49,11 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     public static string Write(BackupEntity entity, LogTime takenAt)
     {
         EntityRow row = entity.Row;
-        string head = row.Version != 0 ? Write(row)[..^1] : $"{{{NamesOf(row.Key)},\"deleted\":true{MarkOfErasure(row)}";
-        return $"{head},\"asOf\":\"{ArchiveTime.Text(takenAt)}\"{entity.Contents.Write(row, takenAt.UnixMilliseconds)}}}";
+        string head = row.Version != 0
+            ? Write(row)[..^1]
+            : $"{{{NamesOf(row.Key)},\"deleted\":true{MarkOfErasure(row)}";
+        string contents = entity.Contents.Write(row, takenAt.UnixMilliseconds);
+        return $"{head},\"asOf\":\"{ArchiveTime.Text(takenAt)}\"{contents}}}";
     }
 
     /// <param name="row">With its key.</param>
@@ -80,16 +83,18 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         if (!isPutBack && EntityContents.Members.Append("asOf").Any(member => json.TryGetProperty(member, out _)))
         {
             throw new FormatException(
-                "It is from a backup and lacks 'work', as the lines of releases up to 0.6.0 do. Export it again with this "
-                + "release: actorphysics entities export TYPE --backup FILE. To set only the states, filter the file with "
-                + "jq -c 'select(.state) | {type, id, version, state, form}'");
+                "It is from a backup and lacks 'work', as the lines of releases up to 0.6.0 do. Export it again with "
+                + "this release: actorphysics entities export TYPE --backup FILE. To set only the states, filter the "
+                + "file with jq -c 'select(.state) | del(.asOf, .collections, .timers, .awaited, .sent, .delay, "
+                + ".lacksAwaited, .clock, .cluster)'");
         }
 
         bool isDeleted = json.TryGetProperty("deleted", out JsonElement deleted);
         if (isDeleted && !(deleted.ValueKind == JsonValueKind.True && isPutBack))
         {
             throw new FormatException(
-                "'deleted' must be true and have 'work' beside it, as an export writes them. An edit deletes no entity.");
+                "'deleted' must be true and have 'work' beside it, as an export writes them. An edit deletes no "
+                + "entity.");
         }
 
         string? stray = json.EnumerateObject().Select(member => member.Name).Except(isDeleted ? MembersOfDeleted : Members).FirstOrDefault();

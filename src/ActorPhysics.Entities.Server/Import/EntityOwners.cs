@@ -15,9 +15,11 @@ internal static class EntityOwners
         List<EntityRow> found = [];
         for (ByteString? next = ByteString.Empty; next is not null;)
         {
-            var scan = new Scan { Prefix = prefix, After = next, Limit = EntityRequests.MaxPageRows, ListsOwners = true };
+            var scan =
+                new Scan { Prefix = prefix, After = next, Limit = EntityRequests.MaxPageRows, ListsOwners = true };
             var shards = new EntityScan(caller, caller.Client.Options.RequestTimeout);
-            (List<EntityRow> rows, next) = await shards.ReadAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+            (List<EntityRow> rows, next) =
+                await shards.ReadAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
             found.AddRange(rows.Where(isWanted));
         }
 

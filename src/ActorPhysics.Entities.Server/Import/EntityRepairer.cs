@@ -78,8 +78,9 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
                 UndoneBefore = Frozen?.UndoneBefore ?? 0,
                 AsOf = line.AsOf,
                 KeepsTimers = contents.Timers is null,
-                Collections = { contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }) },
             };
+            repair.Replaces.Collections.Add(
+                contents.Collections.Select(each => new CollectionEdits { Name = each.Name, IsList = each.IsList }));
         }
 
         if (!ignoresVersions && !line.IsOfNewerEntity)

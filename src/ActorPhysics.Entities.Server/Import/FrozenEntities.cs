@@ -22,8 +22,11 @@ internal sealed class FrozenEntities(EntityCaller caller)
     /// <summary>See <see cref="Replacement.UndoneBefore"/>. Read it once all are frozen.</summary>
     public ulong UndoneBefore => _latestTime + (2 * ClockSkew.MaxMs) + 1;
 
-    /// <summary>Lets an entity run again, as soon as its replacement is whole. Another import's entity stays frozen.</summary>
-    public static async Task ThawAsync(EntityCaller caller, ByteString key, ulong import, CancellationToken cancellation)
+    /// <summary>
+    /// Lets an entity run again, as soon as its replacement is whole. Another import's entity stays frozen.
+    /// </summary>
+    public static async Task ThawAsync(
+        EntityCaller caller, ByteString key, ulong import, CancellationToken cancellation)
     {
         var thaw = new PutBackStep { Id = import, Thaw = true };
         while (await SendAsync(caller, key, thaw, cancellation).ConfigureAwait(false) is { IsFrozen: true } status
@@ -67,7 +70,8 @@ internal sealed class FrozenEntities(EntityCaller caller)
         foreach (StagedPage page in PagesOf(line.Contents!))
         {
             page.Number = ++number;
-            await SendAsync(caller, line.Key, new PutBackStep { Id = Id, Page = page }, cancellation).ConfigureAwait(false);
+            await SendAsync(caller, line.Key, new PutBackStep { Id = Id, Page = page }, cancellation)
+                .ConfigureAwait(false);
         }
     }
 
@@ -77,7 +81,8 @@ internal sealed class FrozenEntities(EntityCaller caller)
         {
             foreach (List<Item> items in Split(collection.Items, static item => item.CalculateSize()))
             {
-                var edits = new CollectionEdits { Name = collection.Name, IsList = collection.IsList, Items = { items } };
+                var edits =
+                    new CollectionEdits { Name = collection.Name, IsList = collection.IsList, Items = { items } };
                 yield return new StagedPage { Items = edits };
             }
         }
@@ -123,6 +128,7 @@ internal sealed class FrozenEntities(EntityCaller caller)
         where T : IMessage<T>
     {
         TimeSpan timeout = caller.Client.Options.RequestTimeout;
-        return parser.ParseFrom((await caller.AskShardAsync(request, timeout, cancellation).ConfigureAwait(false)).Result.Span);
+        return parser.ParseFrom(
+            (await caller.AskShardAsync(request, timeout, cancellation).ConfigureAwait(false)).Result.Span);
     }
 }

@@ -71,14 +71,15 @@ internal sealed class ImportFile(Stream file)
         _ => null,
     };
 
-    private static string? FindMixture(EntityLine line, NumberedLine first) => (line.Contents, first.Line.Contents) switch
-    {
-        (null, not null) => $"has only a state, and line {first.Number} is from a backup. Import them apart.",
-        (not null, null) => $"is from a backup, and line {first.Number} has only a state. Import them apart.",
-        _ when line.AsOf != first.Line.AsOf =>
-            $"is of another time than line {first.Number}. Export all from one backup, with the same --at.",
-        _ => null,
-    };
+    private static string? FindMixture(EntityLine line, NumberedLine first) =>
+        (line.Contents, first.Line.Contents) switch
+        {
+            (null, not null) => $"has only a state, and line {first.Number} is from a backup. Import them apart.",
+            (not null, null) => $"is from a backup, and line {first.Number} has only a state. Import them apart.",
+            _ when line.AsOf != first.Line.AsOf =>
+                $"is of another time than line {first.Number}. Export all from one backup, with the same --at.",
+            _ => null,
+        };
 
     private static EntityLine? TryRead(long number, ReadOnlyMemory<byte> text, Action<long, string> refuse)
     {

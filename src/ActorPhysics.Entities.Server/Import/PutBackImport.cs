@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Client;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Server.Machine.Rewinds;
 using ActorPhysics.Wire.Protos.Entities;
@@ -9,8 +8,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Import;
 
 /// <summary>
-/// Puts back the entities of a file from a backup. Invariant: none is replaced before all are frozen, and none is thawed
-/// before all are replaced. See docs/design/rewinds.md.
+/// Puts back the entities of a file from a backup. Invariant: none is replaced before all are frozen, and none is
+/// thawed before all are replaced. See docs/design/rewinds.md.
 /// </summary>
 /// <param name="newerPrefixes">The entities with these prefixes that the file lacks are replaced by nothing.</param>
 internal sealed class PutBackImport(
@@ -21,7 +20,8 @@ internal sealed class PutBackImport(
     // Clients may create entities for ever. Those of later rounds are outside the set.
     private const int MaxRounds = 20;
 
-    private const string HowToEnd = "Its entities stay frozen. Run the import again, or give it up with 'actorphysics entities thaw'.";
+    private const string HowToEnd =
+        "Its entities stay frozen. Run the import again, or give it up with 'actorphysics entities thaw'.";
 
     private readonly FrozenEntities _frozen = new(repairer.Caller);
     private readonly HashSet<ByteString> _inFile = [];
@@ -38,7 +38,8 @@ internal sealed class PutBackImport(
         HashSet<ByteString> erased = [.. trial.Erased];
         if (trial.Bad > erased.Count)
         {
-            return End($"0 put back, {trial.Bad} refused. Nothing was changed, because a put-back takes all its lines or none.", false);
+            const string Reason = "Nothing was changed, because a put-back takes all its lines or none.";
+            return End($"0 put back, {trial.Bad} refused. {Reason}", isWhole: false);
         }
 
         if (repairer.IsDryRun)
@@ -50,12 +51,13 @@ internal sealed class PutBackImport(
         try
         {
             // An earlier run may have frozen an entity that is now left out, so this one takes it over and thaws it.
-            await FreezeAsync([.. _inFile.Order(EntityScan.KeyOrder), .. _newer], erased, cancellation).ConfigureAwait(false);
+            await FreezeAsync([.. _inFile.Order(EntityScan.KeyOrder), .. _newer], erased, cancellation)
+                .ConfigureAwait(false);
             IEnumerable<NumberedLine> lines = file.GoodLines.Where(each => !erased.Contains(each.Line.Key));
             await replacing.ApplyAsync(LinesOfNewer().Concat(lines), file.Bytes, cancellation).ConfigureAwait(false);
             if (replacing.Bad > replacing.Erased.Count)
             {
-                return End($"{replacing.Bad} refused, so the put-back is not whole. {HowToEnd}", false);
+                return End($"{replacing.Bad} refused, so the put-back is not whole. {HowToEnd}", isWhole: false);
             }
 
             await Concurrently.ForEachAsync(
@@ -64,15 +66,16 @@ internal sealed class PutBackImport(
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException)
         {
-            await notes.WriteLineAsync($"The put-back has stopped. {HowToEnd}", CancellationToken.None).ConfigureAwait(false);
+            await notes.WriteLineAsync($"The put-back has stopped. {HowToEnd}", CancellationToken.None)
+                .ConfigureAwait(false);
             throw;
         }
 
         long refused = erased.Count + replacing.Bad;
         string summary = Summary("put back", _members.Count - refused, refused);
         return End(
-            $"{summary}{Environment.NewLine}What they send to others waits. Compare 'actorphysics waiting' with the receivers' "
-            + "records, and then run 'actorphysics waiting release --all'.",
+            $"{summary}{Environment.NewLine}What they send to others waits. Compare 'actorphysics waiting' with "
+            + "the receivers' records, and then run 'actorphysics waiting release --all'.",
             refused == 0);
     }
 
@@ -83,7 +86,8 @@ internal sealed class PutBackImport(
     }
 
     private string Summary(string done, long entities, long refused) =>
-        $"{entities} {done}{(_newer.Count == 0 ? "" : $" ({_newer.Count} of them newer, and so deleted)")}, {refused} refused";
+        $"{entities} {done}{(_newer.Count == 0 ? "" : $" ({_newer.Count} of them newer, and so deleted)")}, "
+        + $"{refused} refused";
 
     private async Task TryAsync(EntityImport trial, CancellationToken cancellation)
     {
@@ -95,9 +99,10 @@ internal sealed class PutBackImport(
 
         foreach (EntityRow other in await FindOthersAsync(cancellation).ConfigureAwait(false))
         {
-            if (other.Version != 0 && other.CreatedAt + (2 * ClockSkew.MaxMs) < _asOf)
+            if (other.Version != 0 && other.CreatedAt < _asOf)
             {
-                trial.Refuse(0, $"{other.Key.ToStringUtf8()} is not in the file, and may be older than the backup. Export it too, "
+                trial.Refuse(0,
+                    $"{other.Key.ToStringUtf8()} is not in the file, and may be older than the backup. Export it too, "
                     + "give --delete-newer a longer prefix, or delete it yourself.");
             }
 
@@ -106,7 +111,8 @@ internal sealed class PutBackImport(
 
         if (trial.Bad == 0)
         {
-            await trial.ApplyAsync(LinesOfNewer().Concat(file.GoodLines), file.Bytes, cancellation).ConfigureAwait(false);
+            await trial.ApplyAsync(LinesOfNewer().Concat(file.GoodLines), file.Bytes, cancellation)
+                .ConfigureAwait(false);
         }
     }
 
@@ -137,8 +143,8 @@ internal sealed class PutBackImport(
         && Array.Exists(newerPrefixes, prefix => key.Span.StartsWith(prefix.Span));
 
     /// <summary>
-    /// A frozen entity's message may still create its receiver. It is pending until that exists, so the pending messages
-    /// and a later scan together find all newer entities.
+    /// A frozen entity's message may still create its receiver. It is pending until that exists, so the pending
+    /// messages and a later scan together find all newer entities.
     /// </summary>
     private async Task FreezeAsync(ByteString[] keys, HashSet<ByteString> erased, CancellationToken cancellation)
     {
@@ -164,5 +170,6 @@ internal sealed class PutBackImport(
     }
 
     /// <summary>The replacement drops this work, and some of it may have been carried out.</summary>
-    private void Report(WaitingItem item) => output.WriteLine(TerminalText.Escape($"was pending: {WaitingText.LineOf(item)}"));
+    private void Report(WaitingItem item) =>
+        output.WriteLine(TerminalText.Escape($"was pending: {WaitingText.LineOf(item)}"));
 }

@@ -6,7 +6,8 @@ namespace ActorPhysics.Entities.Server.Import;
 internal static class WaitingText
 {
     /// <summary>The destination, or the entity that gets the message.</summary>
-    public static string TargetOf(WaitingItem item) => item.Receiver.IsEmpty ? item.Queue : item.Receiver.ToStringUtf8();
+    public static string TargetOf(WaitingItem item) =>
+        item.Receiver.IsEmpty ? item.Queue : item.Receiver.ToStringUtf8();
 
     public static string LineOf(WaitingItem item)
     {

@@ -19,7 +19,8 @@ internal static class EntityCommands
 {
     /// <summary>Safety rests on this check alone, however many activations an entity has.</summary>
     /// <param name="passesFreeze">Whether it is an erasure that a restore repeats.</param>
-    public static Verdict Check(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Commit commit, bool passesFreeze = false)
+    public static Verdict Check(
+        EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Commit commit, bool passesFreeze = false)
     {
         if (!passesFreeze && !Members.Admits(tables, entity, commit))
         {

@@ -243,7 +243,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     /// <summary>Under a quota, entities can still shrink, expire and be deleted, and a backlog is worked off.</summary>
     public bool MayGrow(ReadOnlySpan<byte> command) =>
         EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request)
-        && (request.PutBackStep?.Page is not null || request.PutBackPage is { Items: not null } or { StagedTimers.Count: > 0 }
+        && (request.PutBackStep?.Page is not null
+            || request.PutBackPage is { Items: not null } or { StagedTimers.Count: > 0 }
             || request.Commit?.Outcomes.Any(outcome => Backpressure.MayGrow(outcome, Tables.RowOf(request.Key.Span).State.Length)) == true);
 
     public IReplicatedStateMachine Fork() => Fork(out _);

@@ -98,7 +98,10 @@ internal abstract class Feature
     /// <summary>Whether a job of the feature may still have data to remove for an erasure up to this clock.</summary>
     public virtual bool IsRemoving(EntityTables tables, ulong clock) => false;
 
-    /// <summary>An outcome of release 0.5.0 or 0.6.0 puts the entity back. The row has its state by now, and <see cref="OnOutcome"/> follows.</summary>
+    /// <summary>
+    /// An outcome of release 0.5.0 or 0.6.0 puts the entity back. The row has its state by now, and
+    /// <see cref="OnOutcome"/> follows.
+    /// </summary>
     public virtual void OnPutBack(in EntityWrite write, PutBack back)
     {
     }

@@ -2,7 +2,9 @@ using ActorPhysics.Entities.Flows;
 
 namespace ActorPhysics.Entities.Server.Reads;
 
-/// <summary>The clock that an entity is given in a local read. It notes that the handler has read the time of day.</summary>
+/// <summary>
+/// The clock that an entity is given in a local read. It notes that the handler has read the time of day.
+/// </summary>
 internal sealed class WatchedClock(TimeProvider clock, Flow flow) : TimeProvider
 {
     public override TimeZoneInfo LocalTimeZone => clock.LocalTimeZone;

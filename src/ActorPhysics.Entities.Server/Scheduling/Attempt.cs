@@ -144,7 +144,13 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     /// <summary>What the receiver of a message learns of it.</summary>
     public Origin ToOrigin() =>
-        new() { Receipt = EffectIds.ReceiptOf(Item), SentAt = Item.SentAt, HeadStartMs = _headStartMs, FirstRun = Item.FirstRun };
+        new()
+        {
+            Receipt = EffectIds.ReceiptOf(Item),
+            SentAt = Item.SentAt,
+            HeadStartMs = _headStartMs,
+            FirstRun = Item.FirstRun,
+        };
 
     /// <summary>The command that rules out every copy of a message. Another receiver gets no reason, which the sender's erasure would miss.</summary>
     public EntityRequest ToClose(string reason) => new()

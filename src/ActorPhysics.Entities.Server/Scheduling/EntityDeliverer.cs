@@ -220,7 +220,12 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
     {
         OwedItem item = attempt.Item;
         Queued queued = attempt.Owner.SequenceEqual(item.Call.Key.Span)
-            ? new Queued { Number = item.Number, AfterErasure = item.AfterErasure, OutlastsErasure = item.OutlastsErasure }
+            ? new Queued
+            {
+                Number = item.Number,
+                AfterErasure = item.AfterErasure,
+                OutlastsErasure = item.OutlastsErasure,
+            }
             : new Queued { Since = SinceOf(attempt), UnsentSince = item.UnsentSince };
         queued.NeedsEntity = DeletedEntities.IsNeededBy(attempt.Owner, item);
         queued.PutBack = attempt.PutBack?.Id ?? 0;

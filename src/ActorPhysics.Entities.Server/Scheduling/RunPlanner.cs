@@ -37,7 +37,8 @@ internal sealed class RunPlanner
         List<Attempt> followers = [];
         for (ulong position = head.Item.Position + 1; position < run.End && followers.Count < most; position++)
         {
-            if (FollowerAt(view, head, position) is not { } next || !MayShareRequest(next) || (bytes += BytesOf(next)) > view.MaxRunBytes)
+            if (FollowerAt(view, head, position) is not { } next || !MayShareRequest(next)
+                || (bytes += BytesOf(next)) > view.MaxRunBytes)
             {
                 break;
             }
@@ -74,7 +75,8 @@ internal sealed class RunPlanner
     }
 
     /// <summary>A follower's handler may hang in the head's batch, so the head must have enough attempts left to outlast that.</summary>
-    private static bool MayLead(Attempt head) => head is { Row.State: LaneState.Ready, Policy.RatePerSecond: null, StaysInside: false, Item.ReleasedAt: 0 }
+    private static bool MayLead(Attempt head) =>
+        head is { Row.State: LaneState.Ready, Policy.RatePerSecond: null, StaysInside: false, Item.ReleasedAt: 0 }
         && (head.Policy.MostAttempts - 1.0) * head.Policy.Timeout.TotalSeconds >= HandlerRun.Limit.TotalSeconds;
 
     /// <summary>A job's message to itself must keep its turn behind the job's batch.</summary>
@@ -99,6 +101,7 @@ internal sealed class RunPlanner
         }
 
         item.SentAt = LaneRuns.SentAtOf(head.Row.Run, item);
-        return new Attempt(head.Lane, new LaneRow { Head = item, Fence = head.Row.Fence }, head.Policy, view) { IsLocal = head.IsLocal };
+        var row = new LaneRow { Head = item, Fence = head.Row.Fence };
+        return new Attempt(head.Lane, row, head.Policy, view) { IsLocal = head.IsLocal };
     }
 }

@@ -40,7 +40,8 @@ internal static class Shortcuts
 
         if (attempt.WouldBeSecond)
         {
-            return AttemptResult.Lost(attempt, "The call gets one attempt at most, and an earlier leader may have made it.");
+            return AttemptResult.Lost(
+                attempt, "The call gets one attempt at most, and an earlier leader may have made it.");
         }
 
         if (item.Call.Origin is not { } firing)
@@ -83,7 +84,8 @@ internal static class Shortcuts
         return new AttemptResult(new Settlement { NextDue = due }, DeliveryOutcome.Delivered);
     }
 
-    private static ServiceAnswer WithLastResponse(ServiceAnswer plain, string ended, FailedAttempts failures, bool isCertain)
+    private static ServiceAnswer WithLastResponse(
+        ServiceAnswer plain, string ended, FailedAttempts failures, bool isCertain)
     {
         DeliveryResult result =
             isCertain ? DeliveryResult.Refused($"{ended}, and every attempt was turned away.") : DeliveryResult.InDoubt(plain.Failure);

@@ -76,12 +76,16 @@ public static class TestAccess
         return lines.ToString();
     }
 
-    /// <summary>Does what <c>entities import --force</c> does, with <c>--delete-newer</c> for each of the types.</summary>
+    /// <summary>
+    /// Does what <c>entities import --force</c> does, with <c>--delete-newer</c> for each of the types.
+    /// </summary>
     public static Task PutBackAsync(ActorPhysicsClient client, Stream lines, string[] types, TextWriter output)
     {
         var repairer = new EntityRepairer(client, new Repair(), ignoresVersions: true);
-        return new PutBackImport(repairer, new ImportFile(lines), PrefixesOf(types), output, output).RunAsync(CancellationToken.None);
+        return new PutBackImport(repairer, new ImportFile(lines), PrefixesOf(types), output, output)
+            .RunAsync(CancellationToken.None);
     }
 
-    private static ByteString[] PrefixesOf(string[] types) => Array.ConvertAll(types, static type => EntityLine.PrefixOf(type, ""));
+    private static ByteString[] PrefixesOf(string[] types) =>
+        Array.ConvertAll(types, static type => EntityLine.PrefixOf(type, ""));
 }

@@ -233,10 +233,12 @@ public static class EntityRequests
         && back.Sent.All(IsValidAsSent);
 
     private static bool IsReplacement(Commit commit) =>
-        commit.Outcomes is [{ Replaces: { Id: not 0, AsOf: <= MaxTime }, ChangeCase: not Outcome.ChangeOneofCase.None, Erases: false }];
+        commit.Outcomes is [{ Replaces: { Id: not 0, AsOf: <= MaxTime }, Erases: false } only]
+        && only.ChangeCase != Outcome.ChangeOneofCase.None;
 
     private static bool IsValid(PutBackStep step) => step is { Id: not 0, StepCase: not PutBackStep.StepOneofCase.None }
-        && (step.Page is not { } page || (page.Work.Count <= MaxPageRows && (page.Items is null || IsValid(page.Items))));
+        && (step.Page is not { } page
+            || (page.Work.Count <= MaxPageRows && (page.Items is null || IsValid(page.Items))));
 
     private static bool IsValidAsGather(AwaitedWork work) =>
         work is { Send: { HasEntity: true, WantsAnswer: false }, IsCancelled: false, Parts.Count: <= MaxQuestions }

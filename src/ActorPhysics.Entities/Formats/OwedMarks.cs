@@ -26,9 +26,12 @@ internal static class OwedMarks
     }
 
     public static bool AreIn(Outcome outcome) =>
-        outcome.Missed is not null || outcome.Replaces is not null || (outcome.Sends.Count > 0 && outcome.Sends.Any(HasMark));
+        outcome.Missed is not null || outcome.Replaces is not null
+            || (outcome.Sends.Count > 0 && outcome.Sends.Any(HasMark));
 
-    /// <summary>Removes what an earlier version can do without. A call with a key of its own waits for the upgrade.</summary>
+    /// <summary>
+    /// Removes what an earlier version can do without. A call with a key of its own waits for the upgrade.
+    /// </summary>
     public static void RemoveFrom(Outcome outcome)
     {
         outcome.Missed = null;

@@ -244,7 +244,9 @@ internal sealed class SignalHandler(StepRunner runner, HandlerContext context, M
         }
     }
 
-    /// <summary>Only a put-back of release 0.6.0 has set this timer. Its line held some of the running calls, or none.</summary>
+    /// <summary>
+    /// Only a put-back of release 0.6.0 has set this timer. Its line held some of the running calls, or none.
+    /// </summary>
     private void OnPutBack(ulong[] awaited)
     {
         foreach (FanOut fanOut in Work.Current)

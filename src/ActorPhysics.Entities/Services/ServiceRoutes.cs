@@ -94,7 +94,8 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
         history.Begin();
         try
         {
-            TReply reply = await function(RequestOf<TRequest>(delivery), delivery.Key, cancellation).ConfigureAwait(false);
+            TReply reply =
+                await function(RequestOf<TRequest>(delivery), delivery.Key, cancellation).ConfigureAwait(false);
             history.NoteAccepted();
             return delivery.MaxAnswerBytes == 0 ? DeliveryResult.Delivered : ServiceAnswers.Done(reply);
         }

@@ -38,12 +38,4 @@ internal static class Names
             : null;
         return problem is null ? text! : throw new EntityException(EntityFailure.InvalidRequest, $"The {what} {problem}.");
     }
-
-    /// <summary>An idempotency key must pass through an HTTP header unchanged, and fit the common providers' limit.</summary>
-    public static string RequireCallKey(string key) =>
-        key.Length is > 0 and <= 255 && !key.AsSpan().ContainsAnyExceptInRange(' ', '~') && key.Trim().Length == key.Length
-            ? key
-            : throw new EntityException(
-                EntityFailure.InvalidRequest,
-                "A call's idempotency key must have 1 to 255 printable ASCII characters, and no space at either end.");
 }

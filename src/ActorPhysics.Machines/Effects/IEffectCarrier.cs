@@ -14,12 +14,14 @@ namespace ActorPhysics.Actors.Ports;
 public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, ExternalizationCertificate Certificate, GroupConfiguration Configuration)
 {
     /// <summary>
-    /// The same in every attempt, under every leader. Receivers deduplicate by it. It is a hash of the <see cref="Key"/>
-    /// if an entity has given its call a key of its own.
+    /// The same in every attempt, under every leader. Receivers deduplicate by it. It is a hash of the
+    /// <see cref="Key"/> if an entity has given its call a key of its own.
     /// </summary>
     public EffectId IdempotencyKey => OwnKey?.Id ?? Effect.Id;
 
-    /// <summary>The idempotency key as other systems get it: the call's own, or else the text of <see cref="IdempotencyKey"/>.</summary>
+    /// <summary>
+    /// The idempotency key as other systems get it: the call's own, or else the text of <see cref="IdempotencyKey"/>.
+    /// </summary>
     public string Key => OwnKey?.Text ?? Effect.Id.ToString();
 
     internal (string Text, EffectId Id)? OwnKey { get; init; }

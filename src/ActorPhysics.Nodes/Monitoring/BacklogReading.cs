@@ -18,7 +18,8 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
     private const int MaxEntitiesNamed = 10;
 
     private const string HowToRelease =
-        "Compare 'actorphysics waiting' with the receivers' records, and then run 'actorphysics waiting release --all'.";
+        "Compare 'actorphysics waiting' with the receivers' records, and then run "
+        + "'actorphysics waiting release --all'.";
 
     private static readonly TimeSpan LateAfter = TimeSpan.FromMinutes(1);
     private static readonly BacklogReading None = new([], PausedQueues.None, default);
@@ -40,7 +41,8 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
     /// <summary>Whether entities were put back, and are frozen or not released.</summary>
     public bool HasOpenPutBack => Waiting is { Frozen: > 0 } || PutBacks.Any();
 
-    private IEnumerable<OpenRewind> PutBacks => Waiting?.Rewinds.Where(static each => each.Id != ReleaseControl.RestoreId) ?? [];
+    private IEnumerable<OpenRewind> PutBacks =>
+        Waiting?.Rewinds.Where(static each => each.Id != ReleaseControl.RestoreId) ?? [];
 
     /// <summary>Call it on the loop.</summary>
     public static BacklogReading Of(NodeCore node, ReplicaActor replica)

@@ -367,7 +367,8 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public static RequestRefusal? AnswerOutbox(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token)
     {
         ReplicaActor replica = group.Actor!;
-        if (!OutboxCodec.TryDecodeQuery(request.Operation, out int limit, out string owner, out ByteString? waitingFrom))
+        if (!OutboxCodec.TryDecodeQuery(
+            request.Operation, out int limit, out string owner, out ByteString? waitingFrom))
         {
             return Offer(group, requester, request, token);
         }

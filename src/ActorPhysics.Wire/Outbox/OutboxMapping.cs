@@ -64,7 +64,9 @@ internal static class OutboxMapping
         paused.HasPauses ? new() { ByDefault = paused.ByDefault, Exceptions = { paused.Exceptions } } : null;
 
     public static Protos.RewindHold? HoldOf(PausedQueues paused) =>
-        paused.Released is { } released ? new() { Released = { released }, LostFromMs = paused.LostFrom.UnixMilliseconds } : null;
+        paused.Released is { } released
+            ? new() { Released = { released }, LostFromMs = paused.LostFrom.UnixMilliseconds }
+            : null;
 
     public static PausedQueues FromMessage(Protos.PausedQueues? message, Protos.RewindHold? hold)
     {

@@ -98,7 +98,8 @@ public sealed class PutBackTests
         TestShard restarted = _shard.Restart();
         restarted.Thaw(Anna);
 
-        Assert.Equal(Enumerable.Range(0, 2500).Select(number => $"{number}"), restarted.ReadWaiting().Select(item => item.RequestName));
+        Assert.Equal(Enumerable.Range(0, 2500).Select(number => $"{number}"), restarted.ReadWaiting()
+            .Select(item => item.RequestName));
         Assert.Equal((2500, 0), (restarted.Queue("cards").Pending, restarted.Queue("mail").Pending));
     }
 
@@ -114,7 +115,8 @@ public sealed class PutBackTests
         _shard.Decide(_shard.ReadWaiting()[0], drops: true);
 
         Attempt[] begun = [.. _shard.Plan().OrderBy(attempt => attempt.Item.Call.Message.Name, StringComparer.Ordinal)];
-        Assert.Equal([("A", true), ("B", false)], begun.Select(each => (each.Item.Call.Message.Name, each.Item.Call.Message.Answer is { HasFailure: true })));
+        Assert.Equal([("A", true), ("B", false)], begun.Select(
+            each => (each.Item.Call.Message.Name, each.Item.Call.Message.Answer is { HasFailure: true })));
         Array.ForEach(begun, attempt => _shard.End(attempt, AttemptResult.Done()));
         Assert.Empty(_shard.Plan());
         _shard.Release();
@@ -167,7 +169,9 @@ public sealed class PutBackTests
         TimerRow hourly = Timer("bill", Start + HourMs, HourMs);
         hourly.Skipped = new TimeRange { From = Start, To = Start + (5 * HourMs) };
         hourly.Cause = EffectIds.OfClock(5, "bill");
-        shard.Commit(Anna, isTimer ? new Outcome { PutBack = new PutBack { ReplacesTimers = true, Timers = { hourly } } } : Sending(held));
+        shard.Commit(Anna, isTimer
+            ? new Outcome { PutBack = new PutBack { ReplacesTimers = true, Timers = { hourly } } }
+            : Sending(held));
         shard.Wait(HourMs);
         Assert.Empty(shard.Plan());
 
@@ -186,7 +190,8 @@ public sealed class PutBackTests
     {
         Key = message.Item.Call.Key,
         Origin = message.ToOrigin(),
-        Queued = new Queued { Since = message.Item.Since, PutBack = message.PutBack?.Id ?? 0, Fence = message.Row.Fence },
+        Queued =
+            new Queued { Since = message.Item.Since, PutBack = message.PutBack?.Id ?? 0, Fence = message.Row.Fence },
     };
 
     private void PassHours(int hours)

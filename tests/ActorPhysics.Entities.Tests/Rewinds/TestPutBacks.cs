@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Entities.Tests.Scheduling;
+using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -19,7 +20,8 @@ internal static class TestPutBacks
         public BackupEntity Export(string entity)
         {
             ByteString key = ByteString.CopyFromUtf8(entity);
-            var context = new ApplyContext(shard.State.Applied, default, shard.State.Time) { MachineVersion = shard.State.MachineVersion };
+            ReplicatedState state = shard.State;
+            var context = new ApplyContext(state.Applied, default, state.Time) { MachineVersion = state.MachineVersion };
             return new OwnedContents(shard.Machine.Tables, context, key).Read(key)
                 ?? new BackupEntity(new EntityRow { Key = key }, EntityContents.None);
         }
@@ -84,9 +86,11 @@ internal static class TestPutBacks
             return items;
         }
 
-        public void Release() => shard.Apply(CommandKind.ControlOutbox, OutboxControlCodec.Encode(new ReleaseRewinds()));
+        public void Release() =>
+            shard.Apply(CommandKind.ControlOutbox, OutboxControlCodec.Encode(new ReleaseRewinds()));
 
         public void Decide(WaitingItem item, bool drops) =>
-            shard.Apply(CommandKind.ControlOutbox, OutboxControlCodec.Encode(new DecideWaiting { Items = { item.Address }, Drops = drops }));
+            shard.Apply(CommandKind.ControlOutbox, OutboxControlCodec.Encode(
+                new DecideWaiting { Items = { item.Address }, Drops = drops }));
     }
 }

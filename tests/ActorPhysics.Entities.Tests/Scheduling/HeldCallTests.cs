@@ -31,7 +31,8 @@ public sealed class HeldCallTests
         foreach (char name in "ABC")
         {
             Attempt call = Assert.Single(shard.Plan());
-            Assert.Equal(($"{name}", KeyDoubt.None, false), (call.Item.Call.Message.Name, HeadStart.DoubtOf(call.ToOrigin().HeadStartMs), call.IsFirst));
+            Assert.Equal(($"{name}", KeyDoubt.None, false),
+                (call.Item.Call.Message.Name, HeadStart.DoubtOf(call.ToOrigin().HeadStartMs), call.IsFirst));
             shard.End(call, AttemptResult.Done());
         }
     }

@@ -2,12 +2,10 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Jobs;
-using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Schedules;
 using ActorPhysics.Entities.Server.Execution;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Scheduling;
-using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Tests.Rewinds;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
@@ -204,7 +202,8 @@ public sealed class RepeatedKeysTests : LoanHarness
     [Fact]
     public async Task An_imported_timer_repeats_its_key_in_another_cluster()
     {
-        _shard.Commit("loan/a", TestShard.Setting(new TimerRow { Name = "bill", Due = TestShard.Start + 1, Message = Encode(new PayAll("a")) }));
+        _shard.Commit("loan/a", TestShard.Setting(
+            new TimerRow { Name = "bill", Due = TestShard.Start + 1, Message = Encode(new PayAll("a")) }));
         var other = new TestShard(EntityVersions.Release07, incarnation: 8);
         other.Wait(HourMs);
         other.PutBack([_shard.Export("loan/a")]);

@@ -3,14 +3,11 @@ namespace ActorPhysics.Samples.Billing;
 /// <summary>Collects the fees and the usage of one subscription, and turns each month's into an invoice.</summary>
 public sealed class Customer : Entity<CustomerState>
 {
-    private const int MaxIdLength = 200;
-
     private DurableMap<uint> Readings => MapOf<uint>("readings");
 
     public void Handle(Subscribe subscribe)
     {
         Refuse.If(Exists, "The id is taken.");
-        Refuse.If(!FitsInKeys(Id), $"An id has up to {MaxIdLength} ASCII characters, and no spaces.");
         State = new CustomerState
         {
             Name = subscribe.Name,
@@ -103,9 +100,6 @@ public sealed class Customer : Entity<CustomerState>
         State.Invoices.ForEach(invoice => Send<Invoice>(invoice, erase));
         this.Erase();
     }
-
-    /// <summary>The id becomes a part of the idempotency keys of the customer's payments.</summary>
-    private static bool FitsInKeys(string id) => id.Length <= MaxIdLength && id.All(each => each is >= '!' and <= '~');
 
     private void RefuseUnlessSubscribed() => Refuse.If(!Exists || State.IsCancelled, "The customer has no subscription.");
 

@@ -63,7 +63,8 @@ internal static class DeadLetterErasures
             DeadLetters.Remove(tables, key);
         }
 
-        foreach ((byte[] key, DeadRow dead) in isUndone[false].Where(each => each.Dead.Item.AfterErasure == 0 && IsOfErased(tables, each.Key, each.Dead)))
+        foreach ((byte[] key, DeadRow dead) in isUndone[false]
+            .Where(each => each.Dead.Item.AfterErasure == 0 && IsOfErased(tables, each.Key, each.Dead)))
         {
             if (dead.Item.Queue is OwedQueues.Timers or OwedQueues.Periods)
             {

@@ -20,7 +20,8 @@ internal static class OwedListing
     private const int MaxShownRequestBytes = 512;
 
     private static readonly LaneState[] ListedStates =
-        [LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Admitted, LaneState.Ready, LaneState.Parked, LaneState.Held];
+        [LaneState.Waiting, LaneState.Ending, LaneState.Running, LaneState.Admitted, LaneState.Ready, LaneState.Parked,
+            LaneState.Held];
 
     /// <summary>The payload is left out.</summary>
     public static OutboundEffect ToEffect(ReadOnlySpan<byte> entity, OwedItem item)

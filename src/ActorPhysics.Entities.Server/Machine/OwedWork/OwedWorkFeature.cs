@@ -21,7 +21,8 @@ internal sealed class OwedWorkFeature : Feature
         Staying(EntityTable.NamedCalls, Remains.RowsWithoutData),
         Staying(EntityTable.Deadlines, Remains.RowsWithoutData).ByTime(),
         Staying(EntityTable.QueueIndex, Remains.RowsWithoutData) with { EntityAt = OwedKeys.RankedBytesOf },
-        Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data, afterErasure: Remains.DataUntilDelivered).Rewound() with
+        Table.BesideState(EntityTable.DeadLetters, afterDeletion: Remains.Data,
+            afterErasure: Remains.DataUntilDelivered).Rewound() with
         {
             EntityAt = static _ => 1 + EffectIds.Bytes,
             IsCounted = true,

@@ -95,7 +95,9 @@ internal static class Sends
         reason += mayHaveHappened ? ", and an attempt may have been carried out." : " before any attempt.";
         if (call.Call.AnswerToken == 0)
         {
-            SettlementKind kind = ending is Ending.Cancelled or Ending.Dropped ? SettlementKind.Done : SettlementKind.Dead;
+            SettlementKind kind = ending is Ending.Cancelled or Ending.Dropped
+                ? SettlementKind.Done
+                : SettlementKind.Dead;
             return new Settlement { Kind = kind, Attempts = call.Attempts, Reason = DeadLetters.Describe(call, reason) };
         }
 

@@ -121,7 +121,8 @@ internal static class SettleCommand
     }
 
     /// <summary>Has a lane wait for its next attempt, or for the release of a rewind.</summary>
-    private static void PutOff(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement retry)
+    private static void PutOff(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> key, LaneRow lane, Settlement retry)
     {
         lane.Fence = retry.Fence == 0 ? lane.Fence : retry.Fence;
         lane.Leaves = retry.Leaves == 0 ? lane.Leaves : retry.Leaves;

@@ -49,7 +49,8 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
         machine.Tables.Save();
     }
 
-    public int Decide(in ApplyContext context, DecideWaiting order) => WaitingWork.Decide(machine.Tables, context, order);
+    public int Decide(in ApplyContext context, DecideWaiting order) =>
+        WaitingWork.Decide(machine.Tables, context, order);
 
     public void Adopt(in ApplyContext context, OutboxState outbox) => OutboxAdoption.Adopt(machine.Tables, context, outbox);
 

@@ -134,7 +134,8 @@ internal static class ReceiptTable
         Record(write.Tables, write.Entity, write.Row, new Origin { Receipt = EffectIds.ReceiptOf(own) }, reply, write.Context, ReceiptKind.Kept);
 
     /// <summary>A put-back leaves the sweeps of the receipts that it removes, so the same one may be there.</summary>
-    public static void AddSweep(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> receipt, ulong expiry)
+    public static void AddSweep(
+        EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> receipt, ulong expiry)
     {
         byte[] sweep = EntityKeys.Timed(EntityTable.Sweeps, expiry, entity, receipt);
         if (!tables.Catalog.HasMembers || !tables.Store.TryGet(sweep, out _))

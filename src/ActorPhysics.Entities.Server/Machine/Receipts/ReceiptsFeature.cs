@@ -14,7 +14,8 @@ internal sealed class ReceiptsFeature : Feature
 
     public override Table[] Tables =>
     [
-        Table.BesideState(EntityTable.Receipts, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData).Rewound(),
+        Table.BesideState(EntityTable.Receipts, afterDeletion: Remains.Data, afterErasure: Remains.RowsWithoutData)
+            .Rewound(),
         Table.BesideState(EntityTable.Sweeps, afterDeletion: Remains.RowsWithoutData, afterErasure: Remains.RowsWithoutData).ByTime(),
     ];
 

@@ -17,7 +17,8 @@ internal static class Members
         tables.Catalog.Frozen > 0 && Find(tables, entity) is { FrozenAt: not 0 };
 
     /// <summary>The id of the entity's last put-back; 0 if it has had none.</summary>
-    public static ulong PutBackOf(EntityTables tables, ReadOnlySpan<byte> entity) => Find(tables, entity)?.Replacement?.Id ?? 0;
+    public static ulong PutBackOf(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        Find(tables, entity)?.Replacement?.Id ?? 0;
 
     /// <summary>That put-back, unless it is released.</summary>
     public static OpenRewind? FindOpen(EntityTables tables, ReadOnlySpan<byte> entity) =>
@@ -38,14 +39,17 @@ internal static class Members
         }
 
         return row.FrozenAt != 0
-            ? commit.Outcomes.All(static each => !each.HasEffect() && each.Origin is null or { Receipt.IsEmpty: true, TimerToken: 0 })
+            ? commit.Outcomes.All(
+                static each => !each.HasEffect() && each.Origin is null or { Receipt.IsEmpty: true, TimerToken: 0 })
             : commit.ExpectedPutBack == (row.Replacement?.Id ?? 0) || !commit.Outcomes.Any(HandlesMessage);
     }
 
     public static bool AwaitsReplacement(MemberRow row, ulong import) =>
         row.Holder == import && row.FrozenAt != 0 && row.Replacement?.Id != import;
 
-    /// <summary>Whether the key of the table of sweeps is left over from a receipt that a replacement has removed.</summary>
+    /// <summary>
+    /// Whether the key of the table of sweeps is left over from a receipt that a replacement has removed.
+    /// </summary>
     public static bool IsStaleSweep(EntityTables tables, ReadOnlySpan<byte> sweep) =>
         Find(tables, EntityKeys.EntityOf(sweep)) is { ReplacedAt: not 0 } row && EntityKeys.NameOf(sweep) is var name
         && !OwnedRows.OutlastsPutBack(name)
@@ -68,7 +72,8 @@ internal static class Members
         }
     }
 
-    private static bool HandlesMessage(Outcome outcome) => outcome.Origin is { Caller: 0, Receipt.Span: [(byte)'m', ..] };
+    private static bool HandlesMessage(Outcome outcome) =>
+        outcome.Origin is { Caller: 0, Receipt.Span: [(byte)'m', ..] };
 
     private static byte[] KeyOf(ReadOnlySpan<byte> entity) => [(byte)EntityTable.Members, .. entity];
 }

@@ -4,16 +4,20 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.Rewinds;
 
-/// <summary>The put-backs of a shard that are not released. They lie in its catalog, so a release touches no entity.</summary>
+/// <summary>
+/// The put-backs of a shard that are not released. They lie in its catalog, so a release touches no entity.
+/// </summary>
 internal static class OpenPutBacks
 {
-    public static OpenRewind? Find(EntityTables tables, ulong id) => tables.Catalog.OpenPutBacks.FirstOrDefault(each => each.Id == id);
+    public static OpenRewind? Find(EntityTables tables, ulong id) =>
+        tables.Catalog.OpenPutBacks.FirstOrDefault(each => each.Id == id);
 
     public static void Open(EntityTables tables, Replacement replacement, ulong lostTo)
     {
         if (Find(tables, replacement.Id) is null)
         {
-            tables.ChangeCatalog().OpenPutBacks.Add(new OpenRewind { Id = replacement.Id, LostFrom = replacement.AsOf, LostTo = lostTo });
+            tables.ChangeCatalog().OpenPutBacks.Add(
+                new OpenRewind { Id = replacement.Id, LostFrom = replacement.AsOf, LostTo = lostTo });
         }
     }
 

@@ -13,8 +13,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Machine.Rewinds;
 
 /// <summary>
-/// Stores the rows of an export again. Each gets a new number or token, so nothing that the undone history has begun can
-/// settle it. The shard's indexes and counts follow as for new rows.
+/// Stores the rows of an export again. Each gets a new number or token, so nothing that the undone history has begun
+/// can settle it. The shard's indexes and counts follow as for new rows.
 /// </summary>
 internal static class OwnedRows
 {
@@ -72,7 +72,8 @@ internal static class OwnedRows
     /// <param name="sender">Has the turns of the entity's items.</param>
     /// <param name="frozenAt">No entity of the put-back has got its receipts before this time.</param>
     public static void Add(
-        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwnedRow row, EntityRow sender, ulong frozenAt)
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwnedRow row, EntityRow sender,
+        ulong frozenAt)
     {
         switch (row)
         {
@@ -94,12 +95,14 @@ internal static class OwnedRows
                 tables.Store.Put(StepsFeature.KeyOf(entity), row.Plain.Value.Span);
                 break;
             default:
-                tables.Store.Put(EntityKeys.Owned(EntityTable.Gathers, entity, row.Plain.Name.Span), row.Plain.Value.Span);
+                tables.Store.Put(
+                    EntityKeys.Owned(EntityTable.Gathers, entity, row.Plain.Name.Span), row.Plain.Value.Span);
                 break;
         }
     }
 
-    private static void AddTimer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer)
+    private static void AddTimer(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer)
     {
         bool isDead = timer.IsDead;
         timer.IsRewound = timer.Name == StepItems.DelayTimer;
@@ -117,7 +120,8 @@ internal static class OwnedRows
         }
     }
 
-    private static void AddPending(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, EntityRow sender)
+    private static void AddPending(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, EntityRow sender)
     {
         item.MayRepeat = true;
         if (item.Gather != 0 && !tables.Store.TryGet(Questions.GatherKeyOf(entity, item.Gather), out _))
@@ -127,17 +131,20 @@ internal static class OwnedRows
 
         if (item.Ending == Ending.None)
         {
-            tables.Lanes.Add(context, entity, item, item.Queue == OwedQueues.Messages || item.IsUnordered ? sender : null);
+            tables.Lanes.Add(
+                context, entity, item, item.Queue == OwedQueues.Messages || item.IsUnordered ? sender : null);
             return;
         }
 
         // Its name may belong to a later call.
         item.Number = tables.Tick(context.Time);
-        Sends.Conclude(tables, context, entity, item, LoggedAttempts.TakeBestEnd(item, Sends.SettlementOf(item, item.Ending, mayHaveHappened: true)));
+        Settlement end = Sends.SettlementOf(item, item.Ending, mayHaveHappened: true);
+        Sends.Conclude(tables, context, entity, item, LoggedAttempts.TakeBestEnd(item, end));
     }
 
     /// <summary>It has no place in its order, so only a forced requeue takes it.</summary>
-    private static void AddLetter(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, DeadRow letter)
+    private static void AddLetter(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, DeadRow letter)
     {
         OwedItem item = Carried(letter.Item);
         if (item.Call.Origin is { } firing)
@@ -151,36 +158,42 @@ internal static class OwnedRows
         }
 
         item.Number = tables.Tick(context.Time);
-        var end = new Settlement { Reason = letter.Reason, IsInDoubt = letter.IsInDoubt, HasLostReply = letter.IsAnswered };
+        var end =
+            new Settlement { Reason = letter.Reason, IsInDoubt = letter.IsInDoubt, HasLostReply = letter.IsAnswered };
         DeadLetters.Add(tables, entity, item, end, new LogTime(letter.GivenUpAt));
     }
 
     /// <summary>It lasts from now on, as the messages count as sent now.</summary>
-    private static void AddReceipt(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, PlainRow row)
+    private static void AddReceipt(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, PlainRow row)
     {
         Receipt receipt = Receipt.Parser.ParseFrom(row.Value);
         receipt.Clock = Math.Min(receipt.Clock, tables.Clock);
         tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, row.Name.Span), receipt);
         if (row.Expires)
         {
-            ulong expiry = context.Time.UnixMilliseconds + AutomaticReceipts.LifetimeOf(row.Name.Span, context.MachineVersion) + 1;
+            ulong expiry = context.Time.UnixMilliseconds
+                + AutomaticReceipts.LifetimeOf(row.Name.Span, context.MachineVersion) + 1;
             ReceiptTable.AddSweep(tables, entity, row.Name.Span, expiry);
         }
     }
 
     private static bool IsValid(OwedItem item) =>
-        item is { Id.Length: EffectIds.Bytes, Queue.Length: > 0, Call.Message: not null, Name.Length: <= EntityRequests.MaxNameBytes }
-            and { Deadline: <= EntityRequests.MaxTime, Since: <= EntityRequests.MaxTime, SentAt: <= EntityRequests.MaxTime }
+        item is { Id.Length: EffectIds.Bytes, Queue.Length: > 0, Call.Message: not null }
+        and { Name.Length: <= EntityRequests.MaxNameBytes, Deadline: <= EntityRequests.MaxTime }
+        and { Since: <= EntityRequests.MaxTime, SentAt: <= EntityRequests.MaxTime }
             and ({ Queue: not OwedQueues.Periods } or { Periods: not null })
         && EntityRequests.IsKey(item.Call.Key.Span) && !OutlastsPutBack(item);
 
     private static bool IsValid(PlainRow row) => (EntityTable)row.Table switch
     {
-        EntityTable.Receipts => row.Name.Span is [not byte.MaxValue, ..] && EntityRequests.Parse(Receipt.Parser, row.Value.Span) is { Reply: not null },
+        EntityTable.Receipts => row.Name.Span is [not byte.MaxValue, ..]
+            && EntityRequests.Parse(Receipt.Parser, row.Value.Span) is { Reply: not null },
         EntityTable.StepAnswers => EntityRequests.Parse(WaitEnds.Parser, row.Value.Span) is not null,
         EntityTable.Gathers when row.Name.Length == sizeof(ulong) =>
             EntityRequests.Parse(GatherRow.Parser, row.Value.Span) is { Item: { } answers } && IsValid(answers),
-        EntityTable.Gathers => row.Name.Length == 2 * sizeof(ulong) && EntityRequests.Parse(Message.Parser, row.Value.Span) is not null,
+        EntityTable.Gathers =>
+            row.Name.Length == 2 * sizeof(ulong) && EntityRequests.Parse(Message.Parser, row.Value.Span) is not null,
         _ => false,
     } && row.Table <= byte.MaxValue;
 }

@@ -58,7 +58,8 @@ internal static class PutBackSteps
         SteeringFeature.RetryNow(tables, entity);
     }
 
-    private static void Freeze(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, MemberRow row, ulong import)
+    private static void Freeze(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, MemberRow row, ulong import)
     {
         DropStaged(tables, entity, row);
         row.Holder = import;
@@ -69,7 +70,8 @@ internal static class PutBackSteps
         tables.ChangeType(entity);
     }
 
-    private static void Stage(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, MemberRow row, StagedPage page)
+    private static void Stage(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, MemberRow row, StagedPage page)
     {
         if (page.Items is { } items)
         {
@@ -81,7 +83,8 @@ internal static class PutBackSteps
             Key = ByteString.CopyFrom(SortableNumber.Bytes(((long)page.Number << 16) + place)),
             Value = value,
         });
-        ItemRows.Apply(tables, context, entity, row.StagedWork ??= new EntityRow(), new CollectionEdits { Items = { work } });
+        ItemRows.Apply(
+            tables, context, entity, row.StagedWork ??= new EntityRow(), new CollectionEdits { Items = { work } });
         row.Pages = page.Number;
         Members.Save(tables, entity, row);
     }

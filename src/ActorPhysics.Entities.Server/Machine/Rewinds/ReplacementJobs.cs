@@ -33,7 +33,11 @@ internal static class ReplacementJobs
         write.Row.Collections.Add(member.StagedItems?.Collections ?? []);
         CancelTimers(tables, write.Entity, replacement.KeepsTimers);
 
-        var job = new ReplacementJob { DroppingFrom = StartOf(EntityTable.Lanes, write.Entity), StagedWork = member.StagedWork };
+        var job = new ReplacementJob
+        {
+            DroppingFrom = StartOf(EntityTable.Lanes, write.Entity),
+            StagedWork = member.StagedWork,
+        };
         tables.Replacements.Add(KeyOf(write.Entity), EntityRequests.Encode(job));
         member.StagedItems = null;
         member.StagedWork = null;
@@ -69,7 +73,8 @@ internal static class ReplacementJobs
     public static bool IsUndone(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem letter) =>
         letter.Number < Members.Find(tables, entity)?.ReplacedClock && !Stays(tables, entity, letter);
 
-    private static void Continue(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReplacementJob job)
+    private static void Continue(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReplacementJob job)
     {
         bool isDropped = job.DroppingFrom.IsEmpty || TryDropAll(tables, context, entity, job);
         if (!isDropped || AddPage(tables, context, entity, job))
@@ -92,11 +97,13 @@ internal static class ReplacementJobs
         }
     }
 
-    private static bool TryDropAll(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReplacementJob job)
+    private static bool TryDropAll(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReplacementJob job)
     {
         if (job.DroppingFrom[0] == (byte)EntityTable.Lanes)
         {
-            job.DroppingFrom = DropLanes(tables, context, entity, job.DroppingFrom) ?? StartOf(EntityTable.Gathers, entity);
+            job.DroppingFrom = DropLanes(tables, context, entity, job.DroppingFrom)
+                ?? StartOf(EntityTable.Gathers, entity);
         }
 
         if (job.DroppingFrom[0] == (byte)EntityTable.Gathers)
@@ -127,7 +134,8 @@ internal static class ReplacementJobs
     /// Returns where to go on; null at the end. A call may end between two steps, and queue its answer. So the end is a
     /// step that has seen all lanes.
     /// </summary>
-    private static ByteString? DropLanes(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ByteString from)
+    private static ByteString? DropLanes(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ByteString from)
     {
         ByteString start = StartOf(EntityTable.Lanes, entity);
         byte[] next = from.ToByteArray();
@@ -180,14 +188,16 @@ internal static class ReplacementJobs
     }
 
     /// <summary>Returns whether there is more.</summary>
-    private static bool AddPage(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReplacementJob job)
+    private static bool AddPage(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReplacementJob job)
     {
         if (job.StagedWork?.Collections is not [var staged])
         {
             return false;
         }
 
-        ItemPage page = ItemRows.Read(tables, entity, new ReadItems { Collection = staged.Id, From = job.AddingFrom, Limit = RowsPerStep });
+        ItemPage page = ItemRows.Read(
+            tables, entity, new ReadItems { Collection = staged.Id, From = job.AddingFrom, Limit = RowsPerStep });
         var sender = new EntityRow { Turns = { job.Turns } };
         ulong frozenAt = Members.Find(tables, entity)!.FrozenAt;
         foreach (Item item in page.Items)
@@ -208,14 +218,18 @@ internal static class ReplacementJobs
     }
 
     /// <summary>The firing of a timer that stays belongs to that timer.</summary>
-    private static bool Stays(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) => OwnedRows.OutlastsPutBack(item)
-        || (item.Call.Origin is { TimerToken: not 0 } firing && TimerRows.FindAwaited(tables, entity, firing) is not null);
+    private static bool Stays(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item) =>
+        OwnedRows.OutlastsPutBack(item)
+        || (item.Call.Origin is { TimerToken: not 0 } firing
+            && TimerRows.FindAwaited(tables, entity, firing) is not null);
 
-    private static ByteString StartOf(EntityTable table, ReadOnlySpan<byte> entity) => ByteString.CopyFrom(EntityKeys.Owned(table, entity, []));
+    private static ByteString StartOf(EntityTable table, ReadOnlySpan<byte> entity) =>
+        ByteString.CopyFrom(EntityKeys.Owned(table, entity, []));
 
     private static ReplacementJob? Find(EntityTables tables, ReadOnlySpan<byte> entity) =>
         tables.Replacements.IsEmpty ? null : tables.Find(KeyOf(entity), ReplacementJob.Parser);
 
     /// <summary>All jobs are due at once, so the entity alone finds its own.</summary>
-    private static byte[] KeyOf(ReadOnlySpan<byte> entity) => EntityKeys.Timed(EntityTable.Replacements, time: 0, entity);
+    private static byte[] KeyOf(ReadOnlySpan<byte> entity) =>
+        EntityKeys.Timed(EntityTable.Replacements, time: 0, entity);
 }

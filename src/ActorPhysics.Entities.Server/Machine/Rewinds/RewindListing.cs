@@ -29,7 +29,8 @@ internal static class RewindListing
         var page = new WaitingPage
         {
             Frozen = catalog.Frozen,
-            Rewinds = { catalog.OpenPutBacks.Where(static each => each.Entities > 0).Select(static each => each.Clone()) },
+            Rewinds =
+                { catalog.OpenPutBacks.Where(static each => each.Entities > 0).Select(static each => each.Clone()) },
             Emptied = { catalog.OpenPutBacks.Where(each => each.Entities == 0).Select(each => each.Clone()) },
         };
 
@@ -76,7 +77,9 @@ internal static class RewindListing
     public static ScanPage ReadOwners(EntityTables tables, Scan scan)
     {
         var page = new ScanPage();
-        byte[] from = scan.After.Span.SequenceCompareTo(scan.Prefix.Span) < 0 ? scan.Prefix.ToByteArray() : [.. scan.After.Span, 1];
+        byte[] from = scan.After.Span.SequenceCompareTo(scan.Prefix.Span) < 0
+            ? scan.Prefix.ToByteArray()
+            : [.. scan.After.Span, 1];
         foreach (ByteString entity in ReadOwners(tables, scan.Prefix, from))
         {
             if (page.Rows.Count == scan.Limit)
@@ -98,7 +101,9 @@ internal static class RewindListing
         return page;
     }
 
-    /// <summary>Those with a prefix, in order, from a key on. A cursor in each table follows the smallest key.</summary>
+    /// <summary>
+    /// Those with a prefix, in order, from a key on. A cursor in each table follows the smallest key.
+    /// </summary>
     public static IEnumerable<ByteString> ReadOwners(EntityTables tables, ByteString prefix, byte[] from)
     {
         ByteString?[] next = Array.ConvertAll(OwningTables, table => Find(table, from));
@@ -112,7 +117,8 @@ internal static class RewindListing
         }
 
         ByteString? Find(EntityTable table, byte[] start) =>
-            tables.Store.Scan([(byte)table, .. start], KeyBounds.After([(byte)table, .. prefix.Span])) is var row && row.MoveNext()
+            tables.Store.Scan([(byte)table, .. start], KeyBounds.After([(byte)table, .. prefix.Span])) is var row
+                && row.MoveNext()
                 ? ByteString.CopyFrom(EntityKeys.EntityOf(row.Key))
                 : null;
     }
@@ -135,11 +141,13 @@ internal static class RewindListing
         };
     }
 
-    private static WaitingItem? Describe(EntityTables tables, HoldRules rules, ByteString key, LaneRow lane, OwedItem item)
+    private static WaitingItem? Describe(
+        EntityTables tables, HoldRules rules, ByteString key, LaneRow lane, OwedItem item)
     {
         ByteString owner = ByteString.CopyFrom(EntityKeys.EntityOf(key.Span));
         ulong? own = RewindOf(item);
-        if ((own ?? RewindOf(lane.Head)) is not { } rewind || item.Ending != Ending.None || Members.IsFrozen(tables, owner.Span))
+        if ((own ?? RewindOf(lane.Head)) is not { } rewind || item.Ending != Ending.None
+            || Members.IsFrozen(tables, owner.Span))
         {
             return null;
         }
@@ -161,19 +169,25 @@ internal static class RewindListing
             : WaitingWork.FindRewind(tables, rules, owner.Span, lane, each);
     }
 
-    /// <summary>Goes through a page of the items in the lanes with a prefix, and returns where to go on; empty at the end.</summary>
+    /// <summary>
+    /// Goes through a page of the items in the lanes with a prefix, and returns where to go on; empty at the end.
+    /// </summary>
     /// <param name="from">An <see cref="OwedKeys.Item"/>; empty at first.</param>
     /// <param name="visit">Gets the lane's key, and returns the bytes that it has added to the page.</param>
-    private static ByteString Walk(EntityTables tables, byte[] prefix, ByteString from, Func<ByteString, LaneRow, OwedItem, int> visit)
+    private static ByteString Walk(
+        EntityTables tables, byte[] prefix, ByteString from, Func<ByteString, LaneRow, OwedItem, int> visit)
     {
         byte[] first = from.Length > sizeof(ulong) ? OwedKeys.LaneOfItem(from.Span) : prefix;
         int rows = 0;
         int bytes = 0;
-        for (StoreCursor row = tables.Store.Scan(first.AsSpan().StartsWith(prefix) ? first : prefix, KeyBounds.After(prefix)); row.MoveNext();)
+        byte[] start = first.AsSpan().StartsWith(prefix) ? first : prefix;
+        for (StoreCursor row = tables.Store.Scan(start, KeyBounds.After(prefix)); row.MoveNext();)
         {
             ByteString key = ByteString.CopyFrom(row.Key);
             LaneRow lane = LaneRow.Parser.ParseFrom(row.Value);
-            ulong resumed = key.Span.SequenceEqual(first) ? BinaryPrimitives.ReadUInt64BigEndian(from.Span[^sizeof(ulong)..]) : 0;
+            ulong resumed = key.Span.SequenceEqual(first)
+                ? BinaryPrimitives.ReadUInt64BigEndian(from.Span[^sizeof(ulong)..])
+                : 0;
             for (ulong position = Math.Max(lane.Head.Position, resumed); position < lane.End; position++)
             {
                 byte[] place = OwedKeys.Item(key.Span, position);

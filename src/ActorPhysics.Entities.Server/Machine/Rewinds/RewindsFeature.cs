@@ -7,13 +7,17 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Machine.Rewinds;
 
-/// <summary>The entities that imports put back, and what a shard knows of its last restore. See docs/design/rewinds.md.</summary>
+/// <summary>
+/// The entities that imports put back, and what a shard knows of its last restore. See docs/design/rewinds.md.
+/// </summary>
 internal sealed class RewindsFeature : Feature
 {
     public override Table[] Tables =>
     [
-        Table.BesideState(EntityTable.Members, Remains.RowsWithoutData, Remains.RowsWithoutData) with { IsCounted = true },
-        Table.BesideState(EntityTable.Replacements, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).ByTime(),
+        Table.BesideState(
+            EntityTable.Members, Remains.RowsWithoutData, Remains.RowsWithoutData) with { IsCounted = true },
+        Table.BesideState(EntityTable.Replacements, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing)
+            .ByTime(),
     ];
 
     public static void NoteRestore(EntityTables tables)
@@ -22,7 +26,9 @@ internal sealed class RewindsFeature : Feature
         tables.Catalog.RewoundTime = 0;
     }
 
-    /// <summary>Whether the item or timer with this clock was in the backup from which the shard was restored.</summary>
+    /// <summary>
+    /// Whether the item or timer with this clock was in the backup from which the shard was restored.
+    /// </summary>
     public static bool IsFromBackup(EntityTables tables, ulong clock) => clock <= tables.Catalog.RewoundClock;
 
     /// <summary>
@@ -41,13 +47,16 @@ internal sealed class RewindsFeature : Feature
         return Math.Max(ofRestore, ofPutBack) is not 0 and var time ? time + ClockSkew.MaxMs : 0;
     }
 
-    /// <summary>Whether a lost history may have sent the item. Such a call is never said to be certainly not carried out.</summary>
+    /// <summary>
+    /// Whether a lost history may have sent the item. Such a call is never said to be certainly not carried out.
+    /// </summary>
     public static bool MayRepeat(EntityTables tables, OwedItem item, LogTime now) =>
         item.MayRepeat || (item.Number != 0 && IsFromBackup(tables, item.Number))
         || item.FirstRun is not null || ShardHeadStarts.Of(tables, item, now) > 0;
 
     /// <summary>Call when an item is queued.</summary>
-    public static void NoteQueued(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item) =>
+    public static void NoteQueued(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item) =>
         item.MayRepeat |= Members.FindOpen(tables, entity) is not null
             || context.Effects?.AwaitsRelease?.Invoke(item.Queue) == true;
 
@@ -131,7 +140,8 @@ internal sealed class RewindsFeature : Feature
         AddCounts(tables, counts);
     }
 
-    public override ulong NextDue(EntityTables tables) => tables.Replacements.IsEmpty && !AwaitsTime(tables) ? Never : AtOnce;
+    public override ulong NextDue(EntityTables tables) =>
+        tables.Replacements.IsEmpty && !AwaitsTime(tables) ? Never : AtOnce;
 
     public override void Step(EntityTables tables, in ApplyContext context)
     {

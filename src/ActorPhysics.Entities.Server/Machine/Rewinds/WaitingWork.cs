@@ -12,9 +12,11 @@ namespace ActorPhysics.Entities.Server.Machine.Rewinds;
 internal static class WaitingWork
 {
     /// <summary>The id of the rewind for whose release the item waits; null if it does not wait.</summary>
-    public static ulong? FindRewind(EntityTables tables, HoldRules rules, ReadOnlySpan<byte> entity, LaneRow lane, OwedItem item)
+    public static ulong? FindRewind(
+        EntityTables tables, HoldRules rules, ReadOnlySpan<byte> entity, LaneRow lane, OwedItem item)
     {
-        if (item.Queue == OwedQueues.Timers || item.Ending != Ending.None || IsReleased(tables, item) || OwnedRows.OutlastsPutBack(item))
+        if (item.Queue == OwedQueues.Timers || item.Ending != Ending.None || IsReleased(tables, item)
+            || OwnedRows.OutlastsPutBack(item))
         {
             return null;
         }
@@ -30,7 +32,8 @@ internal static class WaitingWork
 
     /// <summary>Whether only an entity of its sender's put-back may handle the message.</summary>
     public static bool StaysInside(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem message) =>
-        FindPutBack(tables, entity, message) is not null && !IsReleased(tables, message) && !OwnedRows.OutlastsPutBack(message);
+        FindPutBack(tables, entity, message) is not null && !IsReleased(tables, message)
+            && !OwnedRows.OutlastsPutBack(message);
 
     /// <summary>A release from before a restore does not count.</summary>
     public static bool IsReleased(EntityTables tables, OwedItem item) => item.ReleasedAt > tables.Catalog.RewoundClock;
@@ -49,7 +52,10 @@ internal static class WaitingWork
         {
             if (Find(tables, address) is var (lane, item))
             {
-                decided += (order.Drops ? TryDrop(tables, context, address, lane, item) : TryRelease(tables, context, address, item)) ? 1 : 0;
+                bool isDecided = order.Drops
+                    ? TryDrop(tables, context, address, lane, item)
+                    : TryRelease(tables, context, address, item);
+                decided += isDecided ? 1 : 0;
             }
         }
 
@@ -62,7 +68,8 @@ internal static class WaitingWork
 
     private static (LaneRow Lane, OwedItem Item)? Find(EntityTables tables, ItemAddress address)
     {
-        if (address.Lane.Span is not [(byte)EntityTable.Lanes, ..] || tables.Lanes.Find(address.Lane.Span) is not { } lane)
+        if (address.Lane.Span is not [(byte)EntityTable.Lanes, ..]
+            || tables.Lanes.Find(address.Lane.Span) is not { } lane)
         {
             return null;
         }
@@ -70,7 +77,9 @@ internal static class WaitingWork
         OwedItem? item = lane.Head.Position == address.Position
             ? lane.Head
             : tables.Find(OwedKeys.Item(address.Lane.Span, address.Position), OwedItem.Parser);
-        return item is { Ending: Ending.None, Queue: not OwedQueues.Timers } && item.Number == address.Number ? (lane, item) : null;
+        return item is { Ending: Ending.None, Queue: not OwedQueues.Timers } && item.Number == address.Number
+            ? (lane, item)
+            : null;
     }
 
     private static bool TryRelease(EntityTables tables, in ApplyContext context, ItemAddress address, OwedItem item)
@@ -86,8 +95,11 @@ internal static class WaitingWork
         return true;
     }
 
-    /// <summary>No receiver can have handled a message that waits, so even the head of a lane leaves without a settlement.</summary>
-    private static bool TryDrop(EntityTables tables, in ApplyContext context, ItemAddress address, LaneRow lane, OwedItem item)
+    /// <summary>
+    /// No receiver can have handled a message that waits, so even the head of a lane leaves without a settlement.
+    /// </summary>
+    private static bool TryDrop(
+        EntityTables tables, in ApplyContext context, ItemAddress address, LaneRow lane, OwedItem item)
     {
         ReadOnlySpan<byte> key = address.Lane.Span;
         if (item.Queue != OwedQueues.Messages)
@@ -110,7 +122,10 @@ internal static class WaitingWork
             tables.Lanes.RemoveFollower(key, item);
         }
 
-        var dropped = new Settlement { Reason = "An operator has dropped the request, which may have been handled before a put-back." };
+        var dropped = new Settlement
+        {
+            Reason = "An operator has dropped the request, which may have been handled before a put-back.",
+        };
         Sends.Conclude(tables, context, EntityKeys.EntityOf(key), item, dropped, isDropped: true);
         return true;
     }

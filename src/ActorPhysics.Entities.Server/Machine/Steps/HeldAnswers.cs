@@ -83,9 +83,16 @@ internal static class HeldAnswers
         foreach (Item item in items.Where(StepItems.IsHeldAnswer))
         {
             // An import may have damaged it.
-            if (StepItems.TryDecode(item.Value, Send.Parser) is { Message: { Name: not "", Answer: not null }, Cause.Length: EffectIds.Bytes } held)
+            if (StepItems.TryDecode(item.Value, Send.Parser)
+                is { Message: { Name: not "", Answer: not null }, Cause.Length: EffectIds.Bytes } held)
             {
-                var late = new Send { Entity = entity, Message = held.Message, Cause = held.Cause, AfterErasure = afterErasure };
+                var late = new Send
+                {
+                    Entity = entity,
+                    Message = held.Message,
+                    Cause = held.Cause,
+                    AfterErasure = afterErasure,
+                };
                 late.NeedsEntity = afterErasure == 0 && context.MachineVersion >= EntityVersions.Release07;
                 answers.Add(Sends.ItemOf(context, entity, late, ids));
             }

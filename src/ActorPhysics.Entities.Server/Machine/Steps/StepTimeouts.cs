@@ -20,20 +20,24 @@ internal static class StepTimeouts
 
     /// <summary>Whether the timer's due time counts for nothing, because it is going to begin again.</summary>
     public static bool IsRewound(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow delay) =>
-        (delay.IsRewound || RewindsFeature.IsFromBackup(tables, delay.Token)) && FindLengthMs(tables, entity) is not null;
+        (delay.IsRewound || RewindsFeature.IsFromBackup(tables, delay.Token))
+            && FindLengthMs(tables, entity) is not null;
 
     /// <summary>The settlement that sets a delay again which has fired; null if it may end its step's wait.</summary>
     /// <param name="isRestoreHeld">Whether a destination of the leader waits for the release of a restore.</param>
-    public static Settlement? FindRestart(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow delay, bool isRestoreHeld, LogTime now)
+    public static Settlement? FindRestart(
+        EntityTables tables, ReadOnlySpan<byte> entity, TimerRow delay, bool isRestoreHeld, LogTime now)
     {
-        if (tables.Catalog is { RewoundClock: 0, HasMembers: false } || FindLengthMs(tables, entity) is not { } lengthMs)
+        if (tables.Catalog is { RewoundClock: 0, HasMembers: false }
+            || FindLengthMs(tables, entity) is not { } lengthMs)
         {
             return null;
         }
 
         // A backlog of released calls may take longer than a short time-out, so the first attempt is awaited too.
         bool isHeld = isRestoreHeld || Members.FindOpen(tables, entity) is not null
-            || (delay.IsRewound && OwedListing.ReadPendingOf(tables, ByteString.CopyFrom(entity)).Take(MaxExamined).Any(AwaitsAttempt));
+            || (delay.IsRewound && OwedListing.ReadPendingOf(tables, ByteString.CopyFrom(entity)).Take(MaxExamined)
+                .Any(AwaitsAttempt));
         return isHeld || IsRewound(tables, entity, delay)
             ? new Settlement
             {
@@ -43,7 +47,8 @@ internal static class StepTimeouts
             }
             : null;
 
-        bool AwaitsAttempt(OwedItem request) => request is { Attempts: 0, Call: { AnswerToken: not 0, Message.StepTag: not 0 } }
+        bool AwaitsAttempt(OwedItem request) =>
+            request is { Attempts: 0, Call: { AnswerToken: not 0, Message.StepTag: not 0 } }
             && OwedQueues.IsDestination(request.Queue) && RewindsFeature.MayRepeat(tables, request, now);
     }
 

@@ -20,7 +20,8 @@ internal sealed class StepsFeature : Feature
     private const int MaxAnswers = 1024;
 
     public override Table[] Tables =>
-        [Table.BesideState(EntityTable.StepAnswers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing).Rewound()];
+        [Table.BesideState(EntityTable.StepAnswers, afterDeletion: Remains.Nothing, afterErasure: Remains.Nothing)
+            .Rewound()];
 
     public static bool IsAnswer(OwedItem item) => item is { Queue: OwedQueues.Messages, Call.Message: { StepTag: not 0, Answer: not null } };
 

@@ -5,8 +5,8 @@ using ActorPhysics.Wire.Protos.Entities;
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
-/// The messages among the dead letters of a shard in a backup. One to another entity is a dead letter again after a put-back, since its receiver's
-/// state lacks it even if an operator has requeued it since.
+/// The messages among the dead letters of a shard in a backup. One to another entity is a dead letter again after a
+/// put-back, since its receiver's state lacks it even if an operator has requeued it since.
 /// </summary>
 internal static class ExportedLetters
 {

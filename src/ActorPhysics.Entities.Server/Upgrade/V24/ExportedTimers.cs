@@ -10,8 +10,9 @@ using ActorPhysics.Wire.Protos.Entities;
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
-/// Timers as an export has them. Each keeps its cause, so one that fires a second time gives its calls the same idempotency keys, as after a restore.
-/// Its token is a hash of its entity, by which a copy for another entity gets keys of its own.
+/// Timers as an export has them. Each keeps its cause, so one that fires a second time gives its calls the same
+/// idempotency keys, as after a restore. Its token is a hash of its entity, by which a copy for another entity gets
+/// keys of its own.
 /// </summary>
 internal static class ExportedTimers
 {

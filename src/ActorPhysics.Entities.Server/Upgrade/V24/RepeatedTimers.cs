@@ -14,7 +14,9 @@ internal static class RepeatedTimers
     /// <summary>The <see cref="OpenRewind.Id"/> of all work that this release has left in doubt.</summary>
     public const ulong RewindId = 1;
 
-    /// <summary>A handler may set a timer's successor before it cancels that timer, so this comes before both.</summary>
+    /// <summary>
+    /// A handler may set a timer's successor before it cancels that timer, so this comes before both.
+    /// </summary>
     public static void NoteCancellations(in EntityWrite write, Outcome outcome, OutcomeIds? ids)
     {
         for (int i = 0; i < outcome.Timers.Count; i++)
@@ -59,7 +61,8 @@ internal static class RepeatedTimers
     public static void HoldIfInDoubt(in EntityWrite write, Outcome outcome)
     {
         EntityTables tables = write.Tables;
-        if (write.Context.MachineVersion < EntityVersions.Release07 || outcome.Origin is not { TimerToken: not 0 } firing
+        if (write.Context.MachineVersion < EntityVersions.Release07
+            || outcome.Origin is not { TimerToken: not 0 } firing
             || tables.Catalog is { RestoredClock: 0, HasPutBacks: false }
             || TimerRows.FindAwaited(tables, write.Entity, firing) is not { } timer)
         {
@@ -82,7 +85,8 @@ internal static class RepeatedTimers
 
     private static void NoteIfCancelled(in EntityWrite write, Outcome outcome, TimerRow timer, OutcomeIds? ids)
     {
-        if (timer.Message is null && SkippedPeriods.OutlastCancellation(write) && timer.Name != SkippedPeriods.RenewedBy(outcome))
+        if (timer.Message is null && SkippedPeriods.OutlastCancellation(write)
+            && timer.Name != SkippedPeriods.RenewedBy(outcome))
         {
             SkippedPeriods.NoteCancellation(write, outcome, timer.Name, ids);
         }

@@ -9,8 +9,8 @@ using ActorPhysics.Wire.Protos.Entities;
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
-/// After a restore or put-back, a step's delay may be overdue although another wait had ended in time. The delay then waits while that comes
-/// about again. See docs/design/processes.md.
+/// After a restore or put-back, a step's delay may be overdue although another wait had ended in time. The delay then
+/// waits while that comes about again. See docs/design/processes.md.
 /// </summary>
 internal static class RepeatedWaits
 {
@@ -24,7 +24,10 @@ internal static class RepeatedWaits
             : time;
     }
 
-    /// <summary>Such a delay had won before the backup. The restored clock is no measure of that time, since repeated erasures raise it.</summary>
+    /// <summary>
+    /// Such a delay had won before the backup. The restored clock is no measure of that time, since repeated erasures
+    /// raise it.
+    /// </summary>
     private static bool HadFired(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow delay) =>
         delay.HeadStartMs == 0 && tables.Lanes.Find(OwedKeys.TimerLane(entity))?.Head is { } firing
         && firing.Call.Origin?.TimerToken == delay.Token && firing.Number <= tables.Catalog.RestoredClock;

@@ -54,7 +54,8 @@ internal static class OwedWork
     }
 
     /// <summary>Whether the replica keeps its work in a store that can be read.</summary>
-    public static bool HasStore(ReplicaActor replica) => StoreOf(replica.Engine.State) is not null && !HasLostStore(replica);
+    public static bool HasStore(ReplicaActor replica) =>
+        StoreOf(replica.Engine.State) is not null && !HasLostStore(replica);
 
     private static bool HasLostStore(ReplicaActor replica) =>
         (replica.IsStopped || replica.IsStateBroken) && StoreOf(replica.Engine.State) is not null;

@@ -7,7 +7,9 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Nodes.Replicas.Outbox;
 
-/// <summary>Lists what a group holds after a rewind, in its outbox or in the store of an <see cref="IOwingMachine"/>.</summary>
+/// <summary>
+/// Lists what a group holds after a rewind, in its outbox or in the store of an <see cref="IOwingMachine"/>.
+/// </summary>
 internal static class WaitingEffects
 {
     private const int PageItems = 1000;

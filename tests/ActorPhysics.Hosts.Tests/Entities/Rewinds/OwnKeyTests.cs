@@ -65,21 +65,22 @@ public sealed class OwnKeyTests(Markets markets)
     }
 
     [Fact]
-    public async Task A_key_that_no_header_can_carry_fails_its_handler()
+    public async Task A_key_that_no_header_can_carry_is_sent_as_its_hash_and_an_empty_one_fails()
     {
         Market market = await markets.OpenAsync();
         string longest = new('k', 255);
 
-        foreach (string key in (string[])["", " 7", "7 ", "7\r\nHost: other", "\u00e4", longest + "k"])
+        await EntityCluster.FailsAsync(
+            EntityFailure.InvalidRequest, () => market.AskAsync("a", new Buy("book") { Key = " " }));
+        foreach (string key in (string[])[longest, "\u00e4", "7 ", "7\r\nHost: other", longest + "k"])
         {
-            string reason = await EntityCluster.FailsAsync(
-                EntityFailure.InvalidRequest, () => market.AskAsync("a", new Buy("book") { Key = key }));
-            Assert.Contains("1 to 255 printable ASCII characters", reason);
+            await market.AskAsync("a", new Buy("book") { Key = key });
         }
 
-        await market.AskAsync("a", new Buy("book") { Key = longest });
         await market.UntilPendingAsync(0);
-        Assert.Equal([longest], market.KeysOf("a", "book"));
+        string[] sent = market.KeysOf("a", "book");
+        Assert.Equal([longest, "33e6d73fee82904c8d7afb78de1154d1e8dc2a0edb08120e63df5b9385c2d9cc"], sent[..2]);
+        Assert.Equal([255, 64, 64, 64, 64], sent.Distinct().Select(key => key.Length));
     }
 
     [Fact]

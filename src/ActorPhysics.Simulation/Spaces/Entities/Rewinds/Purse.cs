@@ -103,7 +103,8 @@ internal sealed class Purse : Entity<PurseState>
             Send<Purse>(credit.Order.To, credit with { IsPassing = false });
         }
 
-        return BookAsync(credit.Order.Number, credit.IsPassing ? "pass" : "credit", credit.IsPassing ? 0 : credit.Order.Number);
+        return BookAsync(
+            credit.Order.Number, credit.IsPassing ? "pass" : "credit", credit.IsPassing ? 0 : credit.Order.Number);
     }
 
     public async Task<int> HandleAsync(Debit debit)
@@ -112,9 +113,11 @@ internal sealed class Purse : Entity<PurseState>
         return debit.Order.Number;
     }
 
-    public Task HandleAsync(Answer<Debit, int> answer) => BookAsync(answer.Request.Order.Number, "credit", answer.Reply);
+    public Task HandleAsync(Answer<Debit, int> answer) =>
+        BookAsync(answer.Request.Order.Number, "credit", answer.Reply);
 
-    public Task HandleAsync(Answer<Levy, int> answer) => BookAsync(answer.Request.Order, answer.Failure is not null ? "failure" : "charged", 0);
+    public Task HandleAsync(Answer<Levy, int> answer) =>
+        BookAsync(answer.Request.Order, answer.Failure is not null ? "failure" : "charged", 0);
 
     public Task HandleAsync(Delivered done) => BookAsync(done.Order, done.HasFailed ? "failure" : "pass", 0);
 

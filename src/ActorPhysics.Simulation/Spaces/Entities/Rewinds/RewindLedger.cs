@@ -30,7 +30,9 @@ internal sealed class RewindLedger
 
     public int Next() => ++_moment;
 
-    /// <summary>The first property: each order takes effect whole and once, or not at all, and the money adds up.</summary>
+    /// <summary>
+    /// The first property: each order takes effect whole and once, or not at all, and the money adds up.
+    /// </summary>
     /// <param name="hasLaterOrders">Whether the cluster is that which clients went on using.</param>
     public string? FindFaultInBooks(PurseAudit[] purses, bool hasLaterOrders)
     {
@@ -54,7 +56,8 @@ internal sealed class RewindLedger
                 int times = entries[$"{order.Number} {step}"].Sum();
                 if (times != (isThere && StepsOf(order.Kind).Contains(step) ? 1 : 0))
                 {
-                    return $"the step '{step}' of {order}, which is {(isThere ? "there" : "undone")}, has taken effect {times} times";
+                    return $"the step '{step}' of {order}, which is {(isThere ? "there" : "undone")}, has taken "
+                        + $"effect {times} times";
                 }
             }
 
@@ -65,20 +68,25 @@ internal sealed class RewindLedger
         return sum == deposited ? null : $"the purses have {sum}, and {deposited} was deposited";
     }
 
-    /// <summary>The second property, where late calls of the undone history may still arrive. Call it just before the release.</summary>
+    /// <summary>
+    /// The second property, where late calls of the undone history may still arrive. Call it just before the release.
+    /// </summary>
     public string? FindMarkedWork(OnlookerState? onlooker) =>
-        Charges.Find(static each => each.Levy.Mark != 0) is { Levy: { } early } ? $"the provider got {early} before the release"
+        Charges.Find(static each => each.Levy.Mark != 0) is { Levy: { } early }
+            ? $"the provider got {early} before the release"
         : onlooker is { Mark: not 0 } ? "an entity outside the set got a message before the release"
         : null;
 
     /// <summary>The second property, where nothing was under way at the rewind.</summary>
     public string? FindCallSince(int rewind) =>
-        Charges.Find(each => each.At > rewind) is { Levy: { } early } ? $"the provider got {early} before the release" : null;
+        Charges.Find(each => each.At > rewind) is { Levy: { } early } ? $"the provider got {early} before the release"
+            : null;
 
     /// <summary>The third property: the calls of an order in the backup have one key, and an own key is kept.</summary>
     public string? FindChangedKey()
     {
-        foreach (IGrouping<int, string> keys in Charges.GroupBy(static each => each.Levy.Order, static each => each.Key))
+        foreach (IGrouping<int, string> keys in Charges.GroupBy(
+            static each => each.Levy.Order, static each => each.Key))
         {
             string? own = Levy.OwnKeyOf(keys.Key);
             bool isInBackup = Orders.Exists(each => each.Order.Number == keys.Key && each.Ended < Backup.Began);
@@ -99,7 +107,8 @@ internal sealed class RewindLedger
             : null;
 
     public static string TextOf(PurseAudit purse) =>
-        $"{purse.Balance}: {string.Join(", ", purse.Entries.Select(static each => $"{each}").Order(StringComparer.Ordinal))}";
+        $"{purse.Balance}: "
+        + $"{string.Join(", ", purse.Entries.Select(static each => $"{each}").Order(StringComparer.Ordinal))}";
 
     private static string[] StepsOf(OrderKind kind) => kind switch
     {

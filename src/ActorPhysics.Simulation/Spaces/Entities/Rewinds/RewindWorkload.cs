@@ -27,7 +27,8 @@ internal sealed class RewindWorkload : EntityWorkload
     private const int FirstPurses = 4;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
-    private static readonly string[] Purses = [.. Enumerable.Range(0, FirstPurses + 2).Select(static place => $"p{place}")];
+    private static readonly string[] Purses =
+        [.. Enumerable.Range(0, FirstPurses + 2).Select(static place => $"p{place}")];
 
     private readonly RewindLedger _ledger = new();
     private readonly RewindOperator _operator;
@@ -46,14 +47,16 @@ internal sealed class RewindWorkload : EntityWorkload
     }
 
     public override StateMachineRegistry Machines { get; } = StateMachineRegistry.WithBuiltIns()
-        .AddEntity<Purse>(Purse.Name).AddEntity<Courier>(Courier.Name).AddEntity<Onlooker>(Onlooker.Name).AddEntity<Guest>(Guest.Name);
+        .AddEntity<Purse>(Purse.Name).AddEntity<Courier>(Courier.Name).AddEntity<Onlooker>(Onlooker.Name)
+        .AddEntity<Guest>(Guest.Name);
 
     public override IServiceProvider? Services => null;
 
     public override EffectDeliverers Effects { get; }
 
     /// <summary>The faults last for long enough that a backup, a put-back and a release fall among them.</summary>
-    public static SpacePlan Draw(ulong seed) => EntitySwarm.Draw(seed, (run, random) => new RewindWorkload(run, random), stretch: 3);
+    public static SpacePlan Draw(ulong seed) =>
+        EntitySwarm.Draw(seed, (run, random) => new RewindWorkload(run, random), stretch: 3);
 
     public override NodeOptions Configure(NodeOptions options)
     {
@@ -72,7 +75,8 @@ internal sealed class RewindWorkload : EntityWorkload
 
     public override Judgement Judge()
     {
-        if (_evidence is [] && _rewind is { IsCompletedSuccessfully: true } && Unfinished is null && !Run.Directory.HasEvidence)
+        if (_evidence is [] && _rewind is { IsCompletedSuccessfully: true } && Unfinished is null
+            && !Run.Directory.HasEvidence)
         {
             TakenBackup backup = _rewind.Result;
             using var cluster = new RestoredCluster(Run, backup, Random.Fork());
@@ -100,7 +104,8 @@ internal sealed class RewindWorkload : EntityWorkload
         int number = _ledger.Next();
         string[] ids = _ledger.Backup.Ended == 0 && !Random.OneIn(50) ? Purses[..FirstPurses] : Purses;
         var order = new Order(
-            number, Random.Pick(Enum.GetValues<OrderKind>()), Random.Pick(Purses[..FirstPurses]), Random.Pick(ids), Random.Pick(ids), Random.Below(2500));
+            number, Random.Pick(Enum.GetValues<OrderKind>()), Random.Pick(Purses[..FirstPurses]), Random.Pick(ids),
+            Random.Pick(ids), Random.Below(2500));
         var placed = new PlacedOrder(order, number);
         _ledger.Orders.Add(placed);
         await PlaceAsync(client, order).ConfigureAwait(false);
@@ -115,8 +120,10 @@ internal sealed class RewindWorkload : EntityWorkload
         Note(Symptom.ExecutedTwice, _ledger.FindChangedKey());
         foreach (string id in _erased)
         {
-            GuestState? guest = await InsistAsync(client, () => client.States<GuestState>().GetAsync(id)).ConfigureAwait(false);
-            Note(Symptom.WrongRead, guest is { HasSecret: true } ? $"the guest {id} has its secret after its erasure" : null);
+            GuestState? guest =
+                await InsistAsync(client, () => client.States<GuestState>().GetAsync(id)).ConfigureAwait(false);
+            Note(Symptom.WrongRead, guest is { HasSecret: true } ? $"the guest {id} has its secret after its erasure"
+                : null);
         }
     }
 
@@ -170,11 +177,12 @@ internal sealed class RewindWorkload : EntityWorkload
         }
     }
 
-    private ClientProcess StartProcess(string name)
+    private ClientProcess StartProcess(string name, TimeSpan wallOffset = default)
     {
         var network = new ClientNetwork(Run.Cluster, Random) { ConfigGroup = SpaceRun.ConfigGroup, IsReliable = true };
-        ClientPlan plan = Run.Plan.World.Clients with { MisdirectedPercent = 0, OperationDeadline = TimeSpan.FromSeconds(10) };
-        return new ClientProcess(name, network, plan, Random.Fork());
+        ClientPlan plan =
+            Run.Plan.World.Clients with { MisdirectedPercent = 0, OperationDeadline = TimeSpan.FromSeconds(10) };
+        return new ClientProcess(name, network, plan, Random.Fork(), wallOffset);
     }
 
     private async Task<TakenBackup> RewindAsync(EntityClient client)
@@ -183,7 +191,9 @@ internal sealed class RewindWorkload : EntityWorkload
         await DelayAsync(client, Random.Between(phase / 6, phase / 4)).ConfigureAwait(false);
         await EnrolGuestsAsync(client).ConfigureAwait(false);
         await DelayAsync(client, Random.Between(phase / 20, phase / 6)).ConfigureAwait(false);
-        ActorPhysicsClient desk = StartProcess("the operator").Client;
+
+        // By a clock behind those of all nodes, --delete-newer refuses no newer entity.
+        ActorPhysicsClient desk = StartProcess("the operator", TimeSpan.FromMinutes(-1)).Client;
         TakenBackup backup = await InsistAsync(client, () => BackUpAsync(desk)).ConfigureAwait(false);
         string lines = RewindOperator.Export(backup.File).Replace("\"mark\":0", "\"mark\":1", StringComparison.Ordinal);
 
@@ -196,18 +206,21 @@ internal sealed class RewindWorkload : EntityWorkload
         await DelayAsync(client, Random.Between(TimeSpan.Zero, phase / 4)).ConfigureAwait(false);
         OnlookerState? onlooker = await InsistAsync(client, () => ReadOnlookerAsync(client)).ConfigureAwait(false);
         Note(Symptom.UnfencedEffect, _ledger.FindMarkedWork(onlooker));
-        Tally.Add("Waited", await InsistAsync(client, () => _operator.ReleaseAsync(desk, Random)).ConfigureAwait(false));
+        Tally.Add(
+            "Waited", await InsistAsync(client, () => _operator.ReleaseAsync(desk, Random)).ConfigureAwait(false));
         return backup;
     }
 
-    private static Task<OnlookerState?> ReadOnlookerAsync(EntityClient client) => client.States<OnlookerState>().GetAsync(Onlooker.Outside);
+    private static Task<OnlookerState?> ReadOnlookerAsync(EntityClient client) =>
+        client.States<OnlookerState>().GetAsync(Onlooker.Outside);
 
     /// <summary>Each secret is confided once, so no late copy of that call can follow the erasure.</summary>
     private async Task EnrolGuestsAsync(EntityClient client)
     {
         for (int number = 0; number < Guest.Count; number++)
         {
-            while (!await TryAsync(client.Get<Guest>(Guest.IdOf(number)).AskAsync(new Confide(), "once")).ConfigureAwait(false))
+            while (!await TryAsync(client.Get<Guest>(Guest.IdOf(number)).AskAsync(new Confide(), "once"))
+                .ConfigureAwait(false))
             {
                 await DelayAsync(client, Pause).ConfigureAwait(false);
             }
@@ -247,7 +260,8 @@ internal sealed class RewindWorkload : EntityWorkload
         OnlookerState? before = await InsistAsync(client, () => ReadOnlookerAsync(client)).ConfigureAwait(false);
 
         int since = _ledger.Next();
-        while (!await _operator.ImportAsync(TestAccess.ConnectionOf(client), RewindOperator.Export(backup.File)).ConfigureAwait(false))
+        while (!await _operator.ImportAsync(TestAccess.ConnectionOf(client), RewindOperator.Export(backup.File))
+            .ConfigureAwait(false))
         {
             await DelayAsync(client, Pause).ConfigureAwait(false);
         }
@@ -257,7 +271,8 @@ internal sealed class RewindWorkload : EntityWorkload
         Note(Symptom.ExecutedTwice, _ledger.FindChangedKey());
         OnlookerState? after = await InsistAsync(client, () => ReadOnlookerAsync(client)).ConfigureAwait(false);
         bool isRepeated = after?.TimesByOrder.Values.Sum() != before?.TimesByOrder.Values.Sum();
-        Note(Symptom.ExecutedTwice, isRepeated ? "the onlooker has handled a released message that it had got before" : null);
+        Note(Symptom.ExecutedTwice, isRepeated ? "the onlooker has handled a released message that it had got before"
+            : null);
         Tally.Add("Compared");
     }
 
@@ -265,11 +280,14 @@ internal sealed class RewindWorkload : EntityWorkload
     {
         await DelayAsync(client, Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4))).ConfigureAwait(false);
         Note(Symptom.UnfencedEffect, _ledger.FindCallSince(since));
-        await InsistAsync(client, () => _operator.ReleaseAsync(TestAccess.ConnectionOf(client), Random)).ConfigureAwait(false);
+        await InsistAsync(client, () => _operator.ReleaseAsync(TestAccess.ConnectionOf(client), Random))
+            .ConfigureAwait(false);
         return await AuditAsync(client).ConfigureAwait(false);
     }
 
-    /// <summary>Shards are read one by one, so it takes several equal readings without work to show that all has ended.</summary>
+    /// <summary>
+    /// Shards are read one by one, so it takes several equal readings without work to show that all has ended.
+    /// </summary>
     private async Task<PurseAudit[]> AuditAsync(EntityClient client)
     {
         PurseAudit[] purses = [];
@@ -278,9 +296,11 @@ internal sealed class RewindWorkload : EntityWorkload
             await DelayAsync(client, Pause).ConfigureAwait(false);
             PurseAudit[] former = purses;
             purses = await InsistAsync(client, () => IsIdleAsync(client)).ConfigureAwait(false)
-                ? await InsistAsync(client, () => Task.WhenAll(Purses.Select(id => client.Get<Purse>(id).AskAsync(new Audit())))).ConfigureAwait(false)
+                ? await InsistAsync(client, () => Task.WhenAll(
+                    Purses.Select(id => client.Get<Purse>(id).AskAsync(new Audit())))).ConfigureAwait(false)
                 : [];
-            equal = purses is not [] && former.Select(RewindLedger.TextOf).SequenceEqual(purses.Select(RewindLedger.TextOf)) ? equal + 1 : 0;
+            bool isSame = former.Select(RewindLedger.TextOf).SequenceEqual(purses.Select(RewindLedger.TextOf));
+            equal = purses is not [] && isSame ? equal + 1 : 0;
         }
 
         return purses;
@@ -289,7 +309,8 @@ internal sealed class RewindWorkload : EntityWorkload
     private static async Task<bool> IsIdleAsync(EntityClient client)
     {
         long timers = await TestAccess.CountTimersAsync(client).ConfigureAwait(false);
-        IEnumerable<OutboxPage> pages = (await OutboxClient.ReadAllAsync(TestAccess.ConnectionOf(client), most: 0).ConfigureAwait(false)).Values;
+        IEnumerable<OutboxPage> pages =
+            (await OutboxClient.ReadAllAsync(TestAccess.ConnectionOf(client), most: 0).ConfigureAwait(false)).Values;
         return timers == 0 && pages.All(static page => page.PendingCount == 0);
     }
 }
