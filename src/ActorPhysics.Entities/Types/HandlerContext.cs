@@ -239,7 +239,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Name = options?.Name is null ? "" : Names.Require(options.Name, "call's name"),
             Deadline = options?.Deadline is { } deadline ? Math.Max(1, RoundedUp(deadline - DateTimeOffset.UnixEpoch)) : 0,
             IsUnordered = options?.IsUnordered ?? false,
-            OwnKey = options?.IdempotencyKey is { } own ? OwnKeys.ToSent(own) : "",
+            OwnKey = options?.IdempotencyKey is { } own ? SentKeys.Of(own) : "",
             LimitKey = options?.LimitKey is { } key ? Names.Require(key, "call's limit key") : TenantUnderLimit(destination),
             Subject = SubjectOf(request),
             OutlastsErasure = !MayBeLost(request),

@@ -4,7 +4,7 @@ using System.Text;
 namespace ActorPhysics.Entities.Services;
 
 /// <summary>Makes an application's idempotency key fit an HTTP header, and the limit of the common providers.</summary>
-internal static class OwnKeys
+internal static class SentKeys
 {
     private const int MaxLength = 255;
 
@@ -13,7 +13,7 @@ internal static class OwnKeys
     /// the result, so this rule cannot change.
     /// </summary>
     /// <exception cref="EntityException">The key is empty.</exception>
-    public static string ToSent(string key)
+    public static string Of(string key)
     {
         if (string.IsNullOrWhiteSpace(key))
         {
