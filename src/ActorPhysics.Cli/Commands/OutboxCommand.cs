@@ -6,6 +6,7 @@ using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Upgrade;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;

@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
+using ActorPhysics.Core.Upgrade;
 using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Outbox;
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Upgrade;
 using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Core.Outbox;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Upgrade;
 
 namespace ActorPhysics.Core.Outbox;
 

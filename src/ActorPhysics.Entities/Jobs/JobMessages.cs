@@ -22,8 +22,6 @@ internal static class JobMessages
 
     public static bool IsHold(Message message) => message.Name.StartsWith($"{nameof(HeldJob<>)}<", StringComparison.Ordinal);
 
-    public static bool IsPassedOver(Message message) => message.Name.StartsWith($"{nameof(PassedOver<>)}<", StringComparison.Ordinal);
-
     public static string ReasonOfHold(Message hold)
     {
         using var json = JsonDocument.Parse(hold.Json.Memory);

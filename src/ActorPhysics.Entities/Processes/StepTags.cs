@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.IO.Hashing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -31,9 +30,6 @@ internal static class StepTags
     public static bool IsLate(ulong tag) => IsCancellable(tag) && tag == AsLate(tag);
 
     public static ulong FanOutOf(ulong tag) => tag & ~LowerHalf;
-
-    public static bool IsFanOut(StoredWait wait) => wait.Kind == StoredWait.Answer
-        && ulong.TryParse(wait.Subject, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong tag) && tag == FanOutOf(tag);
 
     /// <summary>Whether a late answer can be dropped if the process has no handler for it.</summary>
     public static bool NeedsNoHandler(Message late) => IsCancellable(late.StepTag)

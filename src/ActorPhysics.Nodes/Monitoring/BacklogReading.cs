@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Upgrade;
 using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Nodes.Replicas.StateMachines;

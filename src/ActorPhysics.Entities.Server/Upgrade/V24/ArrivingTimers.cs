@@ -9,7 +9,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
 /// The timers of a put-back that are too many for its commit. They are staged as the items of a hidden collection, and a job of the shard sets them
-/// after that commit, so that none depends on the importing process any more. See docs/design/repair.md.
+/// after that commit, so that none depends on the importing process any more. See docs/design/rewinds.md.
 /// </summary>
 internal static class ArrivingTimers
 {

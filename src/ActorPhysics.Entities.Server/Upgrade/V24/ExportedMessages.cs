@@ -10,7 +10,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 /// <summary>
 /// The messages and timed-out questions that an entity in a backup has sent to others, and whose states may lack them.
 /// A put-back sends them again under their ids, so only a receiver with <see cref="UndoneReceipts"/> handles them. See
-/// docs/design/repair.md.
+/// docs/design/rewinds.md.
 /// </summary>
 internal static class ExportedMessages
 {

@@ -13,7 +13,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
 /// The calls and questions whose answers an entity in a backup has yet to handle. A put-back makes them again under their ids, as a restore does,
-/// so their receivers repeat the first answer. See docs/design/repair.md.
+/// so their receivers repeat the first answer. See docs/design/rewinds.md.
 /// </summary>
 internal static class ExportedRequests
 {

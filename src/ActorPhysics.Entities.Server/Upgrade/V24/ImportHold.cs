@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Upgrade;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Scheduling;

@@ -9,7 +9,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
 /// An import can bring a state from the history that a restore has discarded. That state has had messages whose receipts are gone, and which
-/// the restored senders repeat. Invariant: a shard before version 24 notes no such state. See docs/design/repair.md.
+/// the restored senders repeat. Invariant: a shard before version 24 notes no such state. See docs/design/rewinds.md.
 /// </summary>
 internal static class LostReceipts
 {

@@ -9,7 +9,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
 /// If both sides of a message are put back, the sender repeats it, and the receiver's state lacks it. So its receipt no longer counts.
-/// Invariant: a shard before version 23 stores no such clocks. See docs/design/repair.md.
+/// Invariant: a shard before version 23 stores no such clocks. See docs/design/rewinds.md.
 /// </summary>
 internal static class UndoneReceipts
 {

@@ -10,7 +10,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
 /// The pending messages that a put-back has undone the sending of. A receiver that has been put back too does not get them, since neither state
-/// knows of them. Invariant: a shard before version 24 marks none. See docs/design/repair.md.
+/// knows of them. Invariant: a shard before version 24 marks none. See docs/design/rewinds.md.
 /// </summary>
 internal static class UnsentMessages
 {

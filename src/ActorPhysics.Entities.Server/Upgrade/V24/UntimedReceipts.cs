@@ -9,7 +9,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
 /// The receipts of release 0.5.0 have no clock. So a repeat must say by its <see cref="FirstRuns"/> that it was first handled after the backup.
-/// Invariant: this changes nothing in a shard that never ran that release. See docs/design/repair.md.
+/// Invariant: this changes nothing in a shard that never ran that release. See docs/design/rewinds.md.
 /// </summary>
 internal static class UntimedReceipts
 {

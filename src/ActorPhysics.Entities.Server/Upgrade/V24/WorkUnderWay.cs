@@ -12,7 +12,7 @@ namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
 /// Marks what is on its way to an entity from itself when it is put back, and may come a second time from the repeated work. No handler gets such
-/// an undone answer or message. See docs/design/repair.md.
+/// an undone answer or message. See docs/design/rewinds.md.
 /// </summary>
 internal static class WorkUnderWay
 {

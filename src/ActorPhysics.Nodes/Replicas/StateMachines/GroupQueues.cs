@@ -6,6 +6,7 @@ using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Core.Upgrade;
 using ActorPhysics.Machines;
 using ActorPhysics.Nodes.Replicas.Capacity;
 using ActorPhysics.Protocol.Outbox;

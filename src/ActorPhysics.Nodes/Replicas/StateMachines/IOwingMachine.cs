@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Upgrade;
 using ActorPhysics.Nodes.Replicas.Outbox;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;

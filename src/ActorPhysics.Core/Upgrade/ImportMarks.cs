@@ -1,8 +1,10 @@
-namespace ActorPhysics.Core.Outbox;
+using ActorPhysics.Core.Outbox;
+
+namespace ActorPhysics.Core.Upgrade;
 
 /// <summary>
-/// What an import notes among a group's <see cref="PausedQueues.Exceptions"/>, under names that no queue has. The marks outlast a killed import.
-/// See docs/design/repair.md.
+/// What an import of release 0.6.0 has noted among a group's <see cref="PausedQueues.Exceptions"/>, under names that
+/// no queue has. The marks outlast a killed import. See docs/design/rewinds.md.
 /// </summary>
 internal static class ImportMarks
 {
