@@ -219,7 +219,7 @@ internal static class BackupCommands
                 ? "Its timers and destinations are paused until 'actorphysics outbox resume --all'."
                 : "Its timers go on as soon as it starts.");
             Console.WriteLine("Its calls and effects wait. Compare 'actorphysics waiting' with the receivers' records, "
-                + "and then run 'actorphysics waiting release --all'.");
+                + "drop what must not be repeated, and then run 'actorphysics waiting release --all'.");
         }
 
         return ExitCodes.Done;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Nodes;
@@ -63,17 +64,21 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
                 "In a put-back, delete the entities of this TYPE or TYPE/PREFIX that began after the backup. "
                 + "Repeatable.",
         };
+        var again = new Option<bool>("--again")
+        {
+            Description = "Put the entities back although they await the release of the same put-back.",
+        };
         var command = new Command("import", Description)
         {
-            file, _force, _convert, _withErased, _ignoreReaders, _dryRun, newer,
+            file, _force, _convert, _withErased, _ignoreReaders, _dryRun, newer, again,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using Stream input = await OpenAsync(parsed.GetRequiredValue(file), cancellation);
             var lines = new ImportFile(input);
-            bool isPutBack = lines.GoodLines.FirstOrDefault().Line?.Contents is not null;
+            EntityLine? first = lines.GoodLines.FirstOrDefault().Line;
             ByteString[] prefixes = Array.ConvertAll(parsed.GetValue(newer) ?? [], PrefixOf);
-            if (prefixes is not [] && !isPutBack)
+            if (prefixes is not [] && first is { Contents: null })
             {
                 throw new ArgumentException("--delete-newer needs a file from 'entities export --backup'");
             }
@@ -94,16 +99,41 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
                 return ExitCodes.Failed;
             }
 
-            bool isWhole = isPutBack
-                ? await new PutBackImport(repairer, lines, prefixes, Console.Out, Console.Error).RunAsync(cancellation)
+            if (first is not null && !await AreKnownAsync(repairer.Caller, prefixes, cancellation))
+            {
+                return ExitCodes.Failed;
+            }
+
+            bool isWhole = first is { Contents: not null }
+                ? await new PutBackImport(repairer, lines, prefixes, Console.Out, Console.Error)
+                {
+                    Repeats = parsed.GetValue(again),
+                }.RunAsync(cancellation)
                 : await new EntityImport(repairer, Console.Out, Console.Error).RunAsync(lines, cancellation);
             return isWhole ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
     }
 
-    private static ByteString PrefixOf(string text) =>
-        text.Split('/', 2) is [var type, var start] ? EntityLine.PrefixOf(type, start) : EntityLine.PrefixOf(text, "");
+    /// <summary>It takes a final * as <c>waiting --entity</c> does.</summary>
+    private static ByteString PrefixOf(string text) => text.Split('/', 2) is [var type, var start]
+        ? EntityLine.PrefixOf(type, start.TrimEnd('*'))
+        : EntityLine.PrefixOf(text, "");
+
+    private static async Task<bool> AreKnownAsync(
+        EntityCaller caller, ByteString[] prefixes, CancellationToken cancellation)
+    {
+        if (prefixes is [])
+        {
+            return true;
+        }
+
+        Schemas declared = await caller.ReadSchemasAsync(caller.Client.Options.RequestTimeout, cancellation);
+        EntityCounts[] stored = await EntitiesCommand.CountAsync(caller, cancellation);
+        return prefixes.Select(ReaderCheck.TypeOf)
+            .Except(declared.Rules?.Types_.Select(static type => type.Name) ?? [])
+            .All(type => EntitiesCommand.IsKnown(type, stored));
+    }
 
     /// <summary>An import reads its lines several times, so a pipe is copied to a file first.</summary>
     private static async Task<Stream> OpenAsync(string path, CancellationToken cancellation)

@@ -110,7 +110,8 @@ internal static class OutboxCommand
             string age = queue.Oldest is null ? "" : $" (the oldest for {(long)queue.AgeAt(now).TotalSeconds} s)";
             string waiting = queue.Name == OwedQueues.Timers ? "late" : "pending";
             string limited = queue.WaitingForLimit == 0 ? "" : $", {queue.WaitingForLimit} waiting for max-running-per-key";
-            Console.WriteLine($"queue {queue.Name}: {queue.Pending} {waiting}{age}{limited}, {queue.Dead} dead{(queue.IsPaused ? ", paused" : "")}");
+            string stop = !queue.IsPaused ? "" : page.Paused.IsPausedByOperator(queue.Name) ? ", paused" : ", held";
+            Console.WriteLine($"queue {queue.Name}: {queue.Pending} {waiting}{age}{limited}, {queue.Dead} dead{stop}");
         }
 
         foreach (DeadEffect dead in isDead ? page.Dead : [])

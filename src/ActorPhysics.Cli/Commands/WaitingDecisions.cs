@@ -53,6 +53,7 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
         await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
         var rewinds = new RewindClient(client);
         WaitingList list = await rewinds.ReadAsync(cancellation);
+        RequireReadable(keys ?? [], list);
         WaitingCall[] chosen = [.. list.Calls.Where(call => filter(call) && keys?.Contains(call.Key) != false)];
         if (!isDrop && keys is null && parsed.GetValue(_choice.Entity) is null)
         {
@@ -62,6 +63,14 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
         int decided =
             await (isDrop ? rewinds.DropAsync(chosen, cancellation) : rewinds.ReleaseAsync(chosen, cancellation));
         Console.WriteLine($"{decided} {Done}, {list.Calls.Count - chosen.Length} others still wait");
+        if (chosen is [] && keys is not { Count: > 0 } && !parsed.GetValue(_all))
+        {
+            await Console.Error.WriteLineAsync(
+                keys is null ? "nothing that waits matches these filters: see 'actorphysics waiting'"
+                    : "the file has no keys",
+                CancellationToken.None);
+        }
+
         string[] unknown = [.. keys?.Except(chosen.Select(static call => call.Key)) ?? []];
         if (unknown is [var first, ..])
         {
@@ -103,6 +112,21 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
         return ExitCodes.Done;
     }
 
+    /// <summary>A key that a drop misses would go out with the release, so a damaged one stops the command.</summary>
+    private static void RequireReadable(HashSet<string> keys, WaitingList list)
+    {
+        HashSet<string> waiting = [.. list.Calls.Select(static call => call.Key)];
+        foreach (string key in keys.Where(key => !waiting.Contains(key)))
+        {
+            if (key.AsSpan().ContainsAnyExceptInRange(' ', '~') || key.Split('"', '\'', ',', ';').Any(waiting.Contains))
+            {
+                throw new ArgumentException(TerminalText.Escape(
+                    $"'{key}' is no key as 'waiting' shows them, so nothing was decided. A file has one key on each "
+                    + "line, in one encoding, without quotes or further columns"));
+            }
+        }
+    }
+
     /// <summary>Null if neither keys nor a file are given.</summary>
     private async Task<HashSet<string>?> ReadKeysAsync(ParseResult parsed, CancellationToken cancellation)
     {
@@ -115,7 +139,8 @@ internal sealed class WaitingDecisions(ClusterAccess access, bool isDrop)
         try
         {
             string[] lines = await File.ReadAllLinesAsync(path, cancellation);
-            return [.. named, .. lines.Select(static line => line.Trim()).Where(static line => line != "")];
+            return [.. named, .. lines.Select(static line => line.Trim('\uFEFF').Trim())
+                .Where(static line => line != "")];
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

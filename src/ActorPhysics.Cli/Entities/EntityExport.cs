@@ -43,7 +43,9 @@ internal sealed class EntityExport(ByteString prefix)
             BackupStateText.WarnOfUnsettled(key);
         }
 
-        Console.Error.WriteLine($"{Count} entities exported");
+        Console.Error.WriteLine(Count > 0
+            ? $"{Count} entities exported"
+            : TerminalText.Escape($"0 entities exported: none in the backup begins with '{prefix.ToStringUtf8()}'"));
         return hasAll;
 
         void PrintWhole(BackupEntity entity)

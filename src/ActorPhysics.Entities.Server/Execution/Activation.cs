@@ -450,7 +450,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         call.Run is not { } run || (!run.IsOver && (run.IsNext(call) || NeedsHandler(call, tables, row, paused)));
 
     private bool NeedsHandler(PendingCall call, EntityTables tables, EntityRow row, PausedQueues paused) =>
-        !PutBackGate.MustWait(tables, call.Call)
+        !PutBackGate.MustWait(tables, call.Call) && !PutBackGate.IsOutside(tables, call.Call)
         && ReceiptTable.FirstReply(tables, key.Span, row, call.Origin, out _) is null
         && FindReplyOfPutBack(call, tables, paused) is null;
 
@@ -463,6 +463,10 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         if (PutBackGate.MustWait(tables, call.Call))
         {
             AnswerWhileFrozen(call);
+        }
+        else if (PutBackGate.IsOutside(tables, call.Call))
+        {
+            Runtime.Replies.Respond(call, new CallReply { Kind = ReplyKind.Outside }, isRecorded: false);
         }
         else if (ReceiptTable.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
         {

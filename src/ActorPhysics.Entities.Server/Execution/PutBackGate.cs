@@ -20,6 +20,13 @@ internal static class PutBackGate
         call.Queued is { PutBack: not 0 } queued && queued.PutBack != Members.PutBackOf(tables, call.Key.Span)
         && (queued.StaysInside || ReceiptTable.Find(tables, call.Key.Span, call.Origin.Receipt.Span) is not null);
 
+    /// <summary>
+    /// Whether the message must wait for the release of its sender. That comes before the receipts too: a repeat that
+    /// is listed shows the operator whom the put-back lacks.
+    /// </summary>
+    public static bool IsOutside(EntityTables tables, EntityCall call) =>
+        call.Queued is { StaysInside: true } queued && queued.PutBack != Members.PutBackOf(tables, call.Key.Span);
+
     /// <summary>What a message without a receipt gets in place of being handled; null if it may be handled.</summary>
     public static CallReply? FindReply(EntityTables tables, EntityCall call)
     {
@@ -30,17 +37,8 @@ internal static class PutBackGate
         }
 
         Replacement? own = Members.Find(tables, call.Key.Span)?.Replacement;
-        if (queued.PutBack == (own?.Id ?? 0))
-        {
-            return null;
-        }
 
-        if (queued.StaysInside)
-        {
-            return new CallReply { Kind = ReplyKind.Outside };
-        }
-
-        return own is not null && queued.Fence != own.Id && queued.Since < own.UndoneBefore
+        return own is not null && queued.PutBack != own.Id && queued.Fence != own.Id && queued.Since < own.UndoneBefore
             ? new CallReply { Kind = ReplyKind.Fenced, Fence = own.Id }
             : null;
     }

@@ -189,7 +189,7 @@ internal sealed class EntityImport(EntityRepairer repairer, TextWriter output, T
                 {
                     _blocked.Remove(line.Number, out _);
 
-                    Count(line.Key, isChanged);
+                    Count(line.Number, line.Key, isChanged);
                 }
             }
             catch (Exception fault) when (fault is RefusedException or EntityException)
@@ -232,7 +232,7 @@ internal sealed class EntityImport(EntityRepairer repairer, TextWriter output, T
             }
             else
             {
-                Count(line.Key, isChanged);
+                Count(number, line.Key, isChanged);
             }
         }
         catch (RefusedException refusal) when (refusal.Kind == RefusalKind.ValueTaken && TryReserveRetry(line))
@@ -250,12 +250,12 @@ internal sealed class EntityImport(EntityRepairer repairer, TextWriter output, T
         }
     }
 
-    private void Count(ByteString key, bool isChanged)
+    private void Count(long number, ByteString key, bool isChanged)
     {
         Interlocked.Increment(ref isChanged ? ref _changed : ref _unchanged);
         if (isChanged && repairer.IsDryRun)
         {
-            output.WriteLine(TerminalText.Escape($"would change {key.ToStringUtf8()}"));
+            output.WriteLine(TerminalText.Escape($"would {(number > 0 ? "change" : "delete")} {key.ToStringUtf8()}"));
         }
     }
 

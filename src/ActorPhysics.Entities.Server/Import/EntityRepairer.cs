@@ -18,6 +18,8 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
 
     public bool IsDryRun => options.IsDryRun;
 
+    public bool RestoresErased => options.RestoresErased;
+
     /// <summary>Null unless its lines are from a backup.</summary>
     private FrozenEntities? Frozen { get; init; }
 
@@ -76,6 +78,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
             {
                 Id = Frozen?.Id ?? 0,
                 UndoneBefore = Frozen?.UndoneBefore ?? 0,
+                Digest = Frozen?.Digest ?? 0,
                 AsOf = line.AsOf,
                 KeepsTimers = contents.Timers is null,
             };

@@ -7,7 +7,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Import;
 
 /// <summary>Sends the <see cref="PutBackStep"/>s of one run of an import. Thread-safe.</summary>
-internal sealed class FrozenEntities(EntityCaller caller)
+/// <param name="digest">See <see cref="Replacement.Digest"/>.</param>
+internal sealed class FrozenEntities(EntityCaller caller, ulong digest = 0)
 {
     private const int PageBytes = 128 * 1024;
 
@@ -18,6 +19,8 @@ internal sealed class FrozenEntities(EntityCaller caller)
 
     /// <summary>It is never the id of a restore, or that of the work which release 0.6.0 has left in doubt.</summary>
     public ulong Id { get; } = caller.Runtime.NextId() | 2;
+
+    public ulong Digest => digest;
 
     /// <summary>See <see cref="Replacement.UndoneBefore"/>. Read it once all are frozen.</summary>
     public ulong UndoneBefore => _latestTime + (2 * ClockSkew.MaxMs) + 1;
@@ -35,6 +38,9 @@ internal sealed class FrozenEntities(EntityCaller caller)
             await Task.Delay(ThawPause, caller.Clock, cancellation).ConfigureAwait(false);
         }
     }
+
+    public Task<PutBackStatus> ReadStatusAsync(ByteString key, CancellationToken cancellation) =>
+        AskAsync(caller, new EntityRequest { Key = key, PutBackStatus = true }, PutBackStatus.Parser, cancellation);
 
     /// <summary>Takes the entity over from any other import, and returns its pending calls and messages.</summary>
     public async Task<List<OwedItem>> FreezeAsync(ByteString key, CancellationToken cancellation)

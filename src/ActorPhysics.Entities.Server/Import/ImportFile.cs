@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Text;
 using Google.Protobuf;
 
@@ -15,6 +16,16 @@ internal sealed class ImportFile(Stream file)
 
     /// <summary>The lines that are well formed.</summary>
     public IEnumerable<NumberedLine> GoodLines => Read(static (_, _) => { });
+
+    /// <summary>A hash of the file and of what else decides the result. It is never 0.</summary>
+    public ulong DigestWith(string options)
+    {
+        var hash = new XxHash64();
+        file.Position = 0;
+        hash.Append(file);
+        hash.Append(Encoding.UTF8.GetBytes(options));
+        return hash.GetCurrentHashAsUInt64() | 1;
+    }
 
     /// <param name="refuse">Gets the number of each other line, and the reason.</param>
     /// <exception cref="FormatException">The file is empty, or has another format.</exception>

@@ -23,17 +23,40 @@ internal sealed class PutBackImport(
     private const string HowToEnd =
         "Its entities stay frozen. Run the import again, or give it up with 'actorphysics entities thaw'.";
 
-    private readonly FrozenEntities _frozen = new(repairer.Caller);
-    private readonly HashSet<ByteString> _inFile = [];
+    private const string HowToRelease =
+        "What they send to others waits. Compare 'actorphysics waiting' with the receivers' records, drop what must "
+        + "not be repeated, and then run 'actorphysics waiting release --all'.";
+
+    private readonly FrozenEntities _frozen = new(
+        repairer.Caller,
+        file.DigestWith(
+            $"{repairer.RestoresErased} {string.Join(' ', newerPrefixes.Select(each => each.ToBase64()))}"));
+
+    // With each line's mark of an erasure.
+    private readonly Dictionary<ByteString, ulong> _inFile = [];
     private readonly SortedSet<ByteString> _newer = new(EntityScan.KeyOrder);
     private readonly List<ByteString> _members = [];
     private ulong _asOf;
+
+    /// <summary>Whether it replaces the entities although they await the release of the same put-back.</summary>
+    public bool Repeats { get; init; }
 
     /// <summary>Returns whether every line was put back.</summary>
     /// <exception cref="RequestException">The cluster did not answer, or refuses all repairs.</exception>
     public async Task<bool> RunAsync(CancellationToken cancellation)
     {
         var trial = new EntityImport(repairer.AsDryRun(), repairer.IsDryRun ? output : TextWriter.Null, notes);
+        foreach ((_, EntityLine line, _) in file.Read(trial.Refuse))
+        {
+            _inFile.Add(line.Key, line.AfterErasure);
+            _asOf = line.AsOf;
+        }
+
+        if (trial.Bad == 0 && !Repeats && await FindEarlierRunAsync(cancellation).ConfigureAwait(false) is { } earlier)
+        {
+            return await FinishAsync(earlier, cancellation).ConfigureAwait(false);
+        }
+
         await TryAsync(trial, cancellation).ConfigureAwait(false);
         HashSet<ByteString> erased = [.. trial.Erased];
         if (trial.Bad > erased.Count)
@@ -51,18 +74,21 @@ internal sealed class PutBackImport(
         try
         {
             // An earlier run may have frozen an entity that is now left out, so this one takes it over and thaws it.
-            await FreezeAsync([.. _inFile.Order(EntityScan.KeyOrder), .. _newer], erased, cancellation)
+            await FreezeAsync([.. _inFile.Keys.Order(EntityScan.KeyOrder), .. _newer], erased, cancellation)
                 .ConfigureAwait(false);
+            await ReportAsync("frozen, and are being replaced").ConfigureAwait(false);
+
+            // The newer ones come first, so that a second run can tell from the file's entities that all are replaced.
+            await replacing.ApplyAsync(LinesOfNewer(), file.Bytes, cancellation).ConfigureAwait(false);
             IEnumerable<NumberedLine> lines = file.GoodLines.Where(each => !erased.Contains(each.Line.Key));
-            await replacing.ApplyAsync(LinesOfNewer().Concat(lines), file.Bytes, cancellation).ConfigureAwait(false);
+            await replacing.ApplyAsync(replacing.Bad == 0 ? lines : [], file.Bytes, cancellation).ConfigureAwait(false);
             if (replacing.Bad > replacing.Erased.Count)
             {
                 return End($"{replacing.Bad} refused, so the put-back is not whole. {HowToEnd}", isWhole: false);
             }
 
-            await Concurrently.ForEachAsync(
-                _members, StepsAtOnce, key => FrozenEntities.ThawAsync(repairer.Caller, key, _frozen.Id, cancellation))
-                .ConfigureAwait(false);
+            await ReportAsync("replaced, and are being thawed").ConfigureAwait(false);
+            await ThawAsync(_members, _frozen.Id, cancellation).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is RequestException or OperationCanceledException)
         {
@@ -73,10 +99,7 @@ internal sealed class PutBackImport(
 
         long refused = erased.Count + replacing.Bad;
         string summary = Summary("put back", _members.Count - refused, refused);
-        return End(
-            $"{summary}{Environment.NewLine}What they send to others waits. Compare 'actorphysics waiting' with "
-            + "the receivers' records, and then run 'actorphysics waiting release --all'.",
-            refused == 0);
+        return End($"{summary}{Environment.NewLine}{HowToRelease}", refused == 0);
     }
 
     private bool End(string text, bool isWhole)
@@ -89,14 +112,59 @@ internal sealed class PutBackImport(
         $"{entities} {done}{(_newer.Count == 0 ? "" : $" ({_newer.Count} of them newer, and so deleted)")}, "
         + $"{refused} refused";
 
-    private async Task TryAsync(EntityImport trial, CancellationToken cancellation)
+    private Task ReportAsync(string stage) => _members.Count > StepsAtOnce
+        ? notes.WriteLineAsync($"{_members.Count} entities are {stage}", CancellationToken.None)
+        : Task.CompletedTask;
+
+    private Task ThawAsync(IEnumerable<ByteString> keys, ulong import, CancellationToken cancellation) =>
+        Concurrently.ForEachAsync(
+            keys, StepsAtOnce, key => FrozenEntities.ThawAsync(repairer.Caller, key, import, cancellation));
+
+    /// <summary>
+    /// The id of a run of the same import that has replaced all entities and is not released; null if there is none.
+    /// Its entities may have taken calls since, which a second replacement would undo.
+    /// </summary>
+    private async Task<ulong?> FindEarlierRunAsync(CancellationToken cancellation)
     {
-        foreach ((_, EntityLine line, _) in file.Read(trial.Refuse))
+        ConcurrentQueue<PutBackStatus> found = [];
+        bool isWhole = true;
+        await Concurrently.ForEachAsync(_inFile.TakeWhile(_ => isWhole), StepsAtOnce, async line =>
         {
-            _inFile.Add(line.Key);
-            _asOf = line.AsOf;
+            PutBackStatus status = await _frozen.ReadStatusAsync(line.Key, cancellation).ConfigureAwait(false);
+            if (status.Digest == _frozen.Digest)
+            {
+                found.Enqueue(status);
+            }
+            else if (repairer.RestoresErased || status.Erasure <= line.Value)
+            {
+                isWhole = false;
+            }
+        }).ConfigureAwait(false);
+
+        return isWhole && found.Any(static each => each.IsOpen)
+            && found.Select(static each => each.Holder).Distinct().ToArray() is [var only]
+            ? only
+            : null;
+    }
+
+    private async Task<bool> FinishAsync(ulong earlier, CancellationToken cancellation)
+    {
+        if (!repairer.IsDryRun)
+        {
+            List<EntityRow> others = await FindOthersAsync(cancellation).ConfigureAwait(false);
+            IEnumerable<ByteString> newer = others.Where(row => row.FrozenBy == earlier).Select(static row => row.Key);
+            await ThawAsync(_inFile.Keys.Concat(newer), earlier, cancellation).ConfigureAwait(false);
         }
 
+        string rest = repairer.IsDryRun ? "would only thaw them" : "has only thawed them";
+        return End(
+            $"An earlier run has put these entities back, so this one {rest}. To undo what has happened since, "
+            + $"pass --again.{Environment.NewLine}{HowToRelease}",
+            isWhole: true);
+    }
+
+    private async Task TryAsync(EntityImport trial, CancellationToken cancellation)
+    {
         foreach (EntityRow other in await FindOthersAsync(cancellation).ConfigureAwait(false))
         {
             if (other.Version != 0 && other.CreatedAt < _asOf)
@@ -107,6 +175,17 @@ internal sealed class PutBackImport(
             }
 
             _newer.Add(other.Key);
+        }
+
+        // A mistyped prefix would leave the newer entities outside the set.
+        foreach (ByteString prefix in newerPrefixes.Where(
+            static each => each.Span.IndexOf((byte)'/') < each.Length - 1))
+        {
+            if (!_inFile.Keys.Concat(_newer).Any(key => key.Span.StartsWith(prefix.Span)))
+            {
+                trial.Refuse(0,
+                    $"No entity begins with '{prefix.ToStringUtf8()}'. Correct that --delete-newer, or leave it out.");
+            }
         }
 
         if (trial.Bad == 0)
@@ -139,7 +218,7 @@ internal sealed class PutBackImport(
         return others;
     }
 
-    private bool IsOther(ByteString key) => !_inFile.Contains(key) && !_newer.Contains(key)
+    private bool IsOther(ByteString key) => !_inFile.ContainsKey(key) && !_newer.Contains(key)
         && Array.Exists(newerPrefixes, prefix => key.Span.StartsWith(prefix.Span));
 
     /// <summary>

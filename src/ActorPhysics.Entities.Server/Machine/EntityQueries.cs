@@ -29,6 +29,7 @@ internal static class EntityQueries
     public static IMessage Answer(EntityTables tables, EntityRequest request) => request.OperationCase switch
     {
         Operation.Load => WithoutCallers(tables.RowOf(request.Key.Span), key: []),
+        Operation.PutBackStatus => RewindListing.ReadStatus(tables, request.Key.Span),
         Operation.PendingFrom => RewindListing.ReadPending(tables, request.Key, request.PendingFrom),
         Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
         Operation.Receipt => ReceiptTable.Find(tables, request.Key.Span, request.Receipt.Span) ?? new Receipt(),

@@ -76,7 +76,7 @@ public static class EntityRequests
             Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
             Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
             Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
-            Operation.Load or Operation.Receipt => hasKey,
+            Operation.Load or Operation.Receipt or Operation.PutBackStatus => hasKey,
             Operation.PendingFrom => hasKey && request.PendingFrom.Length <= MaxPositionBytes,
             Operation.PutBackStep => hasKey && IsValid(request.PutBackStep),
             Operation.EraseResult => hasKey && EntityEnvelope.IsInternal(key),

@@ -19,7 +19,7 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
     private const int MaxEntitiesNamed = 10;
 
     private const string HowToRelease =
-        "Compare 'actorphysics waiting' with the receivers' records, and then run "
+        "Compare 'actorphysics waiting' with the receivers' records, drop what must not be repeated, and then run "
         + "'actorphysics waiting release --all'.";
 
     private static readonly TimeSpan LateAfter = TimeSpan.FromMinutes(1);

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Server.Machine.Erasures;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Services;
@@ -54,6 +55,19 @@ internal static class RewindListing
             return waiting.CalculateSize();
         });
         return page;
+    }
+
+    public static PutBackStatus ReadStatus(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        MemberRow row = Members.Find(tables, entity) ?? new MemberRow();
+        return new PutBackStatus
+        {
+            Holder = row.Holder,
+            IsFrozen = row.FrozenAt != 0,
+            Digest = row.Replacement?.Id == row.Holder ? row.Replacement.Digest : 0,
+            IsOpen = row.FrozenAt != 0 || OpenPutBacks.Find(tables, row.Holder) is not null,
+            Erasure = Tombstones.ClockOf(tables, entity),
+        };
     }
 
     /// <summary>The entity's pending calls, and its messages to others.</summary>

@@ -7,7 +7,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
-/// Passes the success of an undone call on to its repeat, which a deadline or a cancellation would otherwise end in doubt. See docs/design/rewinds.md.
+/// Passes the success of an undone call on to its repeat, which a deadline or a cancellation would otherwise end in
+/// doubt.
 /// </summary>
 internal static class FirstSuccesses
 {

@@ -126,8 +126,16 @@ public sealed class ImportFileTests(Markets markets)
         string dry = await market.PutBackAsync(backup, "ab", ["--dry-run", .. newer]);
 
         Assert.Contains($"{market.KeyOf("b")} is not in the file, and may be older", refused.Errors);
-        Assert.Contains($"would change {market.KeyOf("c")}", dry);
+        Assert.Contains($"would delete {market.KeyOf("c")}", dry);
         Assert.Equal((1, "92 100 7 -"), (refused.ExitCode, await market.CentsAsync("abcd")));
+
+        (string, string)[] mistakes = [("purses", "the types are"), ("purse/x", "No entity begins")];
+        foreach ((string mistyped, string cause) in mistakes)
+        {
+            refused = await market.ImportAsync(
+                await market.ExportAsync(backup, "ab"), "--force", "--delete-newer", mistyped);
+            Assert.Equal((1, true), (refused.ExitCode, refused.Errors.Contains(cause, StringComparison.Ordinal)));
+        }
 
         Assert.Contains("4 put back (2 of them newer", await market.PutBackAsync(backup, "ab", newer));
         await market.RunAsync("entities", "resume", "purse", market.IdOf("a"));

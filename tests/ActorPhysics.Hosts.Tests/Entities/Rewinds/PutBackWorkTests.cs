@@ -28,7 +28,7 @@ public sealed class PutBackWorkTests(Markets markets)
         for (int run = 0; run < 2; run++)
         {
             await market.AskAsync("b", new Give("c", 50));
-            Assert.Contains("4 put back, 0 refused", await market.PutBackAsync(backup, "abcd"));
+            Assert.Contains("4 put back, 0 refused", await market.PutBackAsync(backup, "abcd", "--again"));
             await market.UntilWaitingAsync(0);
             Assert.Equal(Books, await market.CentsAsync("abcd"));
             Assert.Equal(4, (await market.ReadAsync("a"))!.Answers.Count);
@@ -202,7 +202,8 @@ public sealed class PutBackWorkTests(Markets markets)
         // The second import finds each child between its debit and its credit.
         for (int run = 0; run < 2; run++)
         {
-            string report = await market.PutBackAsync(lines, "--delete-newer", $"payout/{market.IdOf("sale")}:");
+            string report =
+                await market.PutBackAsync(lines, "--again", "--delete-newer", $"payout/{market.IdOf("sale")}:");
             Assert.Contains("(3 of them newer", report);
             Assert.All(await market.UntilWaitingAsync(3), each => Assert.Equal(Bank.Cards, $"{each["destination"]}"));
             Assert.Equal("94 100", await market.CentsAsync("ab"));

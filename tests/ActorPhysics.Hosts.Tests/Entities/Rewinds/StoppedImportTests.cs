@@ -54,12 +54,29 @@ public sealed class StoppedImportTests(Markets markets)
 
         await market.AskAsync("a", new Buy("book"));
         await market.AskAsync("b", new Buy("book"));
-        Assert.Equal(market.KeyOf("a"), $"{(await market.UntilWaitingAsync(1))[0]["entity"]}");
+        Assert.All(await market.UntilWaitingAsync(2), each => Assert.Equal(market.KeyOf("a"), $"{each["entity"]}"));
         Assert.Equal(["book"], market.OrdersOf("b"));
         await market.ReleaseAsync();
         Assert.Equal("93 108", await market.CentsAsync("ab"));
         Assert.Equal("no entity is frozen\n", await market.RunAsync("entities", "thaw"));
         await market.UntilHealthAsync("healthy");
+    }
+
+    [Fact]
+    public async Task A_second_run_keeps_what_has_happened_since_the_thaw_unless_it_is_told_again()
+    {
+        Market market = await markets.OpenAsync();
+        await market.FillAsync("ab");
+        JsonObject[] lines = await market.ExportAsync(await market.BackUpAsync(), "ab");
+        await market.PutBackAsync(lines);
+        await market.AskAsync("a", new Deposit(777));
+
+        Assert.Contains("An earlier run has put these entities back", await market.PutBackAsync(lines));
+        Assert.Equal("877 100", await market.CentsAsync("ab"));
+
+        await market.PutBackAsync(lines, "--again");
+        await market.ReleaseAsync();
+        Assert.Equal("100 100", await market.CentsAsync("ab"));
     }
 
     /// <summary>No signal can be timed to fall between two replacements, so this takes the steps itself.</summary>

@@ -24,13 +24,11 @@ public sealed class WaitingTests(Markets markets)
 
         await market.PutBackAsync(lines);
 
-        // The receiver has handled the timer's message before, so only a new one has to wait.
-        await market.UntilWaitingAsync(2);
-        await market.AskAsync("a", new Give("b", 1));
+        // The receiver has handled the timer's message before. It waits all the same, and has no second effect.
         JsonObject[] waiting = await market.UntilWaitingAsync(3);
         Assert.Equal(["$entity", Bank.Cards, Bank.Transfers], waiting.Select(each => $"{each["destination"]}"));
         Assert.All(waiting, each => Assert.Equal(market.KeyOf("a"), $"{each["entity"]}"));
-        Assert.Equal((market.KeyOf("b"), 1), ($"{waiting[0]["receiver"]}", (int)waiting[0]["request"]!["cents"]!));
+        Assert.Equal((market.KeyOf("b"), 7), ($"{waiting[0]["receiver"]}", (int)waiting[0]["request"]!["cents"]!));
         Assert.Equal(("Charge", "book"), ($"{waiting[1]["requestType"]}", $"{waiting[1]["request"]!["order"]}"));
         Assert.Equal([$"{waiting[1]["key"]}"], market.KeysOf("a", "book"));
         Assert.Equal([$"{waiting[2]["key"]}"], market.KeysOf("a", "rent"));
@@ -46,6 +44,7 @@ public sealed class WaitingTests(Markets markets)
         await market.UntilHealthAsync("degraded", "1 of its entities were put back");
         Assert.Contains("still waits", await market.RunAsync("outbox", "resume", "--all"));
         await market.UntilWaitingAsync(3);
+        await market.AskAsync("a", new Give("b", 1));
 
         await market.ReleaseAsync();
 

@@ -17,9 +17,9 @@ internal sealed class Courier : Process<CourierState>
 
     private Order Order => State.Order!;
 
-    public void Handle(Order order)
+    public void Handle(Due due)
     {
-        State.Order = order;
+        State.Order = due.Order;
         MoveTo(Take);
     }
 

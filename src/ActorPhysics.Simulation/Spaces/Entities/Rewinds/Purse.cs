@@ -21,7 +21,9 @@ internal enum OrderKind
 }
 
 /// <summary>What a client wants of a purse. Its number is its amount too.</summary>
-internal sealed record Order(int Number, OrderKind Kind, string From, string Via, string To, int DelayMs);
+/// <remarks>The reply is the purse's mark.</remarks>
+internal sealed record Order(int Number, OrderKind Kind, string From, string Via, string To, int DelayMs)
+    : IRequest<int>;
 
 internal sealed record Due(Order Order);
 
@@ -64,14 +66,15 @@ internal sealed class Purse : Entity<PurseState>
 
     private DurableMap<int> Entries => MapOf<int>("entries");
 
-    public Task HandleAsync(Order order)
+    public async Task<int> HandleAsync(Order order)
     {
         if (order.Kind is OrderKind.Push or OrderKind.Pull or OrderKind.Errand)
         {
             SetTimer($"{order.Number}", TimeSpan.FromMilliseconds(order.DelayMs), new Due(order));
         }
 
-        return BookAsync(order.Number, "order", order.Kind == OrderKind.Deposit ? order.Number : 0);
+        await BookAsync(order.Number, "order", order.Kind == OrderKind.Deposit ? order.Number : 0).ConfigureAwait(true);
+        return State.Mark;
     }
 
     public Task HandleAsync(Due due)
@@ -91,7 +94,7 @@ internal sealed class Purse : Entity<PurseState>
                 this.Ask<Purse>(order.To, new Debit(order), Timeout.InfiniteTimeSpan);
                 return Task.CompletedTask;
             default:
-                Send<Courier>($"{order.Number}", order);
+                Send<Courier>($"{order.Number}", due);
                 return Task.CompletedTask;
         }
     }

@@ -9,6 +9,9 @@ internal sealed class PlacedOrder(Order order, int began)
 
     /// <summary>The largest number unless it was acknowledged.</summary>
     public int Ended { get; set; } = int.MaxValue;
+
+    /// <summary>Whether a purse has acknowledged it after its put-back.</summary>
+    public bool IsAfterPutBack { get; set; }
 }
 
 /// <summary>
@@ -25,8 +28,8 @@ internal sealed class RewindLedger
 
     public (int Began, int Ended) Backup { get; set; }
 
-    /// <summary>The last run of the import.</summary>
-    public (int Began, int Ended) Import { get; set; }
+    /// <summary>When the first run of the import began.</summary>
+    public int ImportBegan { get; set; }
 
     public int Next() => ++_moment;
 
@@ -44,8 +47,8 @@ internal sealed class RewindLedger
             Order order = placed.Order;
             bool isThere = entries.Contains($"{order.Number} order");
             bool mustBeThere = placed.Ended < Backup.Began
-                || (hasLaterOrders && placed.Began > Import.Ended && placed.Ended != int.MaxValue);
-            bool mustBeGone = placed.Began > Backup.Ended && (!hasLaterOrders || placed.Ended < Import.Began);
+                || (hasLaterOrders && placed.IsAfterPutBack);
+            bool mustBeGone = placed.Began > Backup.Ended && (!hasLaterOrders || placed.Ended < ImportBegan);
             if (isThere ? mustBeGone : mustBeThere)
             {
                 return $"{order} {(isThere ? "was not undone" : "is lost")}";

@@ -36,6 +36,7 @@ internal sealed class RewindWorkload : EntityWorkload
     private readonly SortedSet<string> _erased = new(StringComparer.Ordinal);
     private Task<TakenBackup>? _rewind;
     private bool _hasGuests;
+    private bool _isPutBack;
 
     public RewindWorkload(SpaceRun run, SeededRandom random)
         : base(run, random)
@@ -106,9 +107,10 @@ internal sealed class RewindWorkload : EntityWorkload
         var order = new Order(
             number, Random.Pick(Enum.GetValues<OrderKind>()), Random.Pick(Purses[..FirstPurses]), Random.Pick(ids),
             Random.Pick(ids), Random.Below(2500));
+        bool isLater = _isPutBack;
         var placed = new PlacedOrder(order, number);
         _ledger.Orders.Add(placed);
-        await PlaceAsync(client, order).ConfigureAwait(false);
+        placed.IsAfterPutBack = await PlaceAsync(client, order).ConfigureAwait(false) != 0 || isLater;
         placed.Ended = _ledger.Next();
     }
 
@@ -127,21 +129,15 @@ internal sealed class RewindWorkload : EntityWorkload
         }
     }
 
-    private static async Task PlaceAsync(EntityClient client, Order order)
-    {
-        if (order.Kind != OrderKind.Swap)
+    private static async Task<int> PlaceAsync(EntityClient client, Order order) => order.Kind != OrderKind.Swap
+        ? await client.Get<Purse>(order.From).AskAsync(order).ConfigureAwait(false)
+        : await client.TransactAsync(async transaction =>
         {
-            await client.Get<Purse>(order.From).AskAsync(order).ConfigureAwait(false);
-            return;
-        }
-
-        await client.TransactAsync(async transaction =>
-        {
-            await transaction.Get<Purse>(order.From).AskAsync(order).ConfigureAwait(false);
+            int mark = await transaction.Get<Purse>(order.From).AskAsync(order).ConfigureAwait(false);
             await transaction.Get<Purse>(order.From).AskAsync(new Debit(order)).ConfigureAwait(false);
             await transaction.Get<Purse>(order.Via).AskAsync(new Credit(order, IsPassing: false)).ConfigureAwait(false);
+            return mark;
         }).ConfigureAwait(false);
-    }
 
     private int Serve(Levy charge, string key)
     {
@@ -198,10 +194,13 @@ internal sealed class RewindWorkload : EntityWorkload
         string lines = RewindOperator.Export(backup.File).Replace("\"mark\":0", "\"mark\":1", StringComparison.Ordinal);
 
         await DelayAsync(client, Random.Between(TimeSpan.Zero, phase / 4)).ConfigureAwait(false);
+        _ledger.ImportBegan = _ledger.Next();
         while (!await TryImportAsync(client, lines).ConfigureAwait(false))
         {
             await DelayAsync(client, Random.Exponential(Pause)).ConfigureAwait(false);
         }
+
+        _isPutBack = true;
 
         await DelayAsync(client, Random.Between(TimeSpan.Zero, phase / 4)).ConfigureAwait(false);
         OnlookerState? onlooker = await InsistAsync(client, () => ReadOnlookerAsync(client)).ConfigureAwait(false);
@@ -241,14 +240,12 @@ internal sealed class RewindWorkload : EntityWorkload
 
     private async Task<bool> TryImportAsync(EntityClient client, string lines)
     {
-        int began = _ledger.Next();
-        ClientProcess process = StartProcess($"import {began}");
+        ClientProcess process = StartProcess($"import {_ledger.Next()}");
         Task<bool> import = _operator.ImportAsync(process.Client, lines);
         Spawn(client, import);
         Task kill = Random.OneIn(2) ? import : DelayAsync(client, Random.Exponential(4 * Pause));
         await Task.WhenAny(import, kill).ConfigureAwait(false);
         process.IsDead = true;
-        _ledger.Import = (began, _ledger.Next());
         Tally.Add(import.IsCompleted ? "ImportEnded" : "ImportKilled");
         return import.IsCompleted && await import.ConfigureAwait(false);
     }
