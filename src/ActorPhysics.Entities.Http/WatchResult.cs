@@ -28,7 +28,8 @@ internal sealed partial class WatchResult<TState>(
         using RequestValues.Scope values = RequestValues.Replace(_values);
         if (watchedId is not null)
         {
-            await states.NewGate().RequireAsync(states.Type.KeyOf(watchedId), httpContext.RequestAborted).ConfigureAwait(false);
+            await states.NewWatchGate().RequireAsync(states.Type.KeyOf(watchedId), httpContext.RequestAborted)
+                .ConfigureAwait(false);
         }
 
         await StreamAsync(httpContext).ConfigureAwait(false);

@@ -9,6 +9,7 @@ using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -144,6 +145,17 @@ public sealed class EntityClient
             [] => throw Types.Unknown($"the state {typeof(TState).Name}"),
             var several => throw new ArgumentException($"Name one of the types with this state: {string.Join(", ", several.Select(each => each.Name))}.", nameof(type)),
         };
+
+    /// <summary>
+    /// Takes a snapshot, in which all gets, lists, queries and sums see one moment. It has every acknowledged change,
+    /// shows each transaction whole or not at all, and holds up no other call.
+    /// </summary>
+    public async Task<EntitySnapshot> SnapshotAsync(CancellationToken cancellation = default)
+    {
+        ReadGate.RequireOutsideTransaction();
+        var deadline = new TimeLimit(Caller.Clock, Timeout);
+        return new EntitySnapshot(this, await Moment.TakeAsync(Caller, deadline, cancellation).ConfigureAwait(false));
+    }
 
     /// <summary>Lists the timers, messages and calls of a type that fail, each with its last reason. See docs/operations/processes.md.</summary>
     /// <param name="type">The name under which the entity is registered.</param>

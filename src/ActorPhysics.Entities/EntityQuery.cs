@@ -1,5 +1,8 @@
+using System.Diagnostics;
 using System.Linq.Expressions;
 using System.Numerics;
+using System.Reflection;
+using System.Runtime.CompilerServices;
 using ActorPhysics.Entities.Queries;
 
 namespace ActorPhysics.Entities;
@@ -11,11 +14,12 @@ public sealed class EntityQuery<TState>
     private readonly EntityStates<TState> _states;
     private readonly Filter _filter;
     private readonly ScanSettings<TState>? _scan;
-    private readonly string? _order;
+    private readonly MemberInfo? _order;
     private readonly bool _isDescending;
 
     internal EntityQuery(
-        EntityStates<TState> states, Filter filter, ScanSettings<TState>? scan = null, string? order = null, bool isDescending = false)
+        EntityStates<TState> states, Filter filter, ScanSettings<TState>? scan = null, MemberInfo? order = null,
+        bool isDescending = false)
     {
         _states = states;
         _filter = filter;
@@ -47,11 +51,12 @@ public sealed class EntityQuery<TState>
     }
 
     /// <inheritdoc cref="EntityStates{TState}.OrderBy"/>
-    public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) => new(_states, _filter, _scan, NameOf(member));
+    public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) =>
+        new(_states, _filter, _scan, MemberOf(member));
 
     /// <inheritdoc cref="EntityStates{TState}.OrderByDescending"/>
     public EntityQuery<TState> OrderByDescending(Expression<Func<TState, object?>> member) =>
-        new(_states, _filter, _scan, NameOf(member), isDescending: true);
+        new(_states, _filter, _scan, MemberOf(member), isDescending: true);
 
     /// <summary>Reads one page, in the query's order. It has every change that was acknowledged before it was asked for.</summary>
     /// <param name="page">
@@ -63,6 +68,13 @@ public sealed class EntityQuery<TState>
     public async Task<EntityPage<TState>> ReadAsync(string? page = null, int limit = 100, CancellationToken cancellation = default)
     {
         EntityStates<TState>.RequirePageSize(limit);
+        using Activity? span = _states.StartSpan("query");
+        if (FindScanOrder() is { } order)
+        {
+            return await FoldAsync(matches => order.ReadPageAsync(matches, page, limit), cancellation)
+                .ConfigureAwait(false);
+        }
+
         QueryUnion union = string.IsNullOrEmpty(page) ? Plan() : NewPlanner().Resume(_filter, page);
         return await NewReader(union).ReadPageAsync(page, limit, cancellation).ConfigureAwait(false);
     }
@@ -70,44 +82,68 @@ public sealed class EntityQuery<TState>
     /// <summary>Yields each match once with its id, in the query's order. The client's timeout applies to each batch, not to the whole.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync(CancellationToken cancellation = default) =>
-        NewReader(Plan()).ReadAllAsync(cancellation);
+        FindScanOrder() is { } order ? ReadSortedAsync(order, cancellation)
+            : NewReader(Plan()).ReadAllAsync(cancellation);
+
+    /// <summary>Returns the first match with its id, in the query's order; null if there is none.</summary>
+    /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
+    public async Task<KeyValuePair<string, TState>?> FirstOrDefaultAsync(CancellationToken cancellation = default)
+    {
+        EntityPage<TState> page = await ReadAsync(limit: 1, cancellation: cancellation).ConfigureAwait(false);
+        while (page is { Items.Count: 0, Next: { } next })
+        {
+            page = await ReadAsync(next, limit: 1, cancellation).ConfigureAwait(false);
+        }
+
+        return page.Items.Count == 0 ? null : page.Items.First();
+    }
 
     /// <summary>Counts the matches, at a cost that follows their number. It reads no state where the rows of ordered indexes suffice.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public async Task<long> CountAsync(CancellationToken cancellation = default)
     {
-        QueryUnion union = Plan();
-        if (_scan is not null || union.FindCountableRanges() is not { } ranges)
+        using Activity? span = _states.StartSpan("count");
+        if (_scan is not null || Plan().FindCountableRanges() is not { } ranges)
         {
-            return await ReadAllAsync(cancellation).LongCountAsync(cancellation).ConfigureAwait(false);
+            return await FoldAsync(matches => matches.LongCountAsync(cancellation).AsTask(), cancellation)
+                .ConfigureAwait(false);
         }
 
-        OrderedSearch search = await _states.NewSearchAsync(_states.NewGate(), cancellation).ConfigureAwait(false);
-        HashSet<UInt128>? met = union.InOrderOfIds is null ? [] : null;
-        long count = 0;
-        foreach (QueryPlan range in ranges)
-        {
-            count += await search.CountAsync(range, met, cancellation).ConfigureAwait(false);
-        }
+        return await _states.AtOneMomentAsync(CountRowsAsync, cancellation).ConfigureAwait(false);
 
-        return count;
+        async Task<long> CountRowsAsync(EntityStates<TState> states)
+        {
+            OrderedSearch search = await states.NewSearchAsync(states.NewGate(), cancellation).ConfigureAwait(false);
+            long count = 0;
+            foreach (QueryPlan range in ranges)
+            {
+                count += await search.CountAsync(range, cancellation).ConfigureAwait(false);
+            }
+
+            return count;
+        }
     }
 
     /// <summary>Reads all matches and adds up a value of each. The sum of none is zero.</summary>
     /// <exception cref="OverflowException">The sum does not fit its type.</exception>
     public async Task<T> SumAsync<T>(Func<TState, T> value, CancellationToken cancellation = default)
         where T : INumberBase<T> =>
-        await ReadValuesAsync(value, cancellation).AggregateAsync(T.Zero, (sum, next) => checked(sum + next), cancellation).ConfigureAwait(false);
+        await FoldValuesAsync(
+            "sum", value, all =>
+                all.AggregateAsync(T.Zero, (sum, next) => checked(sum + next), cancellation), cancellation)
+            .ConfigureAwait(false);
 
     /// <summary>Reads all matches and returns their least value, as LINQ does: it skips nulls, and returns null if there is no value.</summary>
     /// <exception cref="InvalidOperationException">Nothing matches, and <typeparamref name="T"/> cannot be null.</exception>
     public async Task<T?> MinAsync<T>(Func<TState, T> value, CancellationToken cancellation = default) =>
-        await ReadValuesAsync(value, cancellation).MinAsync(comparer: null, cancellation).ConfigureAwait(false);
+        await FoldValuesAsync("min", value, all => all.MinAsync(comparer: null, cancellation), cancellation)
+            .ConfigureAwait(false);
 
     /// <summary>Reads all matches and returns their greatest value, as LINQ does: it skips nulls, and returns null if there is no value.</summary>
     /// <inheritdoc cref="MinAsync"/>
     public async Task<T?> MaxAsync<T>(Func<TState, T> value, CancellationToken cancellation = default) =>
-        await ReadValuesAsync(value, cancellation).MaxAsync(comparer: null, cancellation).ConfigureAwait(false);
+        await FoldValuesAsync("max", value, all => all.MaxAsync(comparer: null, cancellation), cancellation)
+            .ConfigureAwait(false);
 
     /// <summary>Reads all matches and counts them by group. A group without a match is absent.</summary>
     /// <exception cref="InvalidOperationException">A key is null, or there are more than 10,000 groups.</exception>
@@ -124,7 +160,8 @@ public sealed class EntityQuery<TState>
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(value);
-        return await GroupSums.AddAsync(ReadAllAsync(cancellation), key, value).ConfigureAwait(false);
+        using Activity? span = _states.StartSpan("group");
+        return await FoldAsync(matches => GroupSums.AddAsync(matches, key, value), cancellation).ConfigureAwait(false);
     }
 
     /// <exception cref="ArgumentException">No index fits.</exception>
@@ -132,22 +169,55 @@ public sealed class EntityQuery<TState>
         ? new(_states, Plan().InOrderOfIds, _filter, _scan)
         : throw new InvalidOperationException("A job goes through its receivers by their ids, so its query takes no OrderBy.");
 
-    private static string NameOf(Expression<Func<TState, object?>> member)
+    private static MemberInfo MemberOf(Expression<Func<TState, object?>> member)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return Operands.MemberIn(member.Body)?.Name
+        return Operands.MemberIn(member.Body)
             ?? throw new ArgumentException($"{member.Body} is no member of {typeof(TState).Name}.", nameof(member));
     }
 
-    private IAsyncEnumerable<T> ReadValuesAsync<T>(Func<TState, T> value, CancellationToken cancellation)
+    /// <summary>Null unless the query is a scan in an order that no index has.</summary>
+    private ScanOrder? FindScanOrder() =>
+        _scan is not null && _order is not null && NewPlanner().TryPlan(_filter) is null
+        ? new ScanOrder(_states.Type, _order, _isDescending)
+        : null;
+
+    private async IAsyncEnumerable<KeyValuePair<string, TState>> ReadSortedAsync(
+        ScanOrder order, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        List<KeyValuePair<string, TState>> sorted =
+            await FoldAsync(matches => order.Sort(matches).ToListAsync(cancellation).AsTask(), cancellation)
+                .ConfigureAwait(false);
+        foreach (KeyValuePair<string, TState> match in sorted)
+        {
+            yield return match;
+        }
+    }
+
+    /// <summary>Computes one result from the matches of one moment.</summary>
+    private Task<T> FoldAsync<T>(
+        Func<IAsyncEnumerable<KeyValuePair<string, TState>>, Task<T>> fold, CancellationToken cancellation)
+    {
+        MemberInfo? order = FindScanOrder() is null ? _order : null;
+        return _states.AtOneMomentAsync(
+            states => fold(new EntityQuery<TState>(states, _filter, _scan, order, _isDescending && order is not null)
+                .ReadAllAsync(cancellation)),
+            cancellation);
+    }
+
+    private async Task<TResult> FoldValuesAsync<T, TResult>(
+        string operation, Func<TState, T> value, Func<IAsyncEnumerable<T>, ValueTask<TResult>> fold,
+        CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(value);
-        return ReadAllAsync(cancellation).Select(item => value(item.Value));
+        using Activity? span = _states.StartSpan(operation);
+        return await FoldAsync(matches => fold(matches.Select(match => value(match.Value))).AsTask(), cancellation)
+            .ConfigureAwait(false);
     }
 
     private QueryReader<TState> NewReader(QueryUnion union) => new(_states, union, _scan, _states.NewGate());
 
-    private QueryPlanner NewPlanner() => new(_states.Type, _order, _isDescending, mayScan: _scan is not null);
+    private QueryPlanner NewPlanner() => new(_states.Type, _order?.Name, _isDescending, mayScan: _scan is not null);
 
     private QueryUnion Plan() => NewPlanner().Plan(_filter);
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
+using System.Diagnostics;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
@@ -8,6 +9,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
@@ -36,11 +38,16 @@ public sealed class EntityStates<TState>
     private readonly EntityType _type;
     private readonly Action<UnreadableEntity>? _onUnreadable;
 
-    internal EntityStates(EntityClient entities, EntityType type, Action<UnreadableEntity>? onUnreadable = null)
+    // Null to read each shard as it is by then.
+    private readonly IShardView? _view;
+
+    internal EntityStates(
+        EntityClient entities, EntityType type, Action<UnreadableEntity>? onUnreadable = null, IShardView? view = null)
     {
         _entities = entities;
         _type = type;
         _onUnreadable = onUnreadable;
+        _view = view;
     }
 
     internal EntityType Type => _type;
@@ -53,7 +60,7 @@ public sealed class EntityStates<TState>
     /// <summary>Returns a view whose lists, searches and watches go on past a state that this build cannot read, instead of throwing.</summary>
     /// <param name="onUnreadable">Is told of each state that is left out.</param>
     public EntityStates<TState> SkipUnreadable(Action<UnreadableEntity> onUnreadable) =>
-        new(_entities, _type, onUnreadable ?? throw new ArgumentNullException(nameof(onUnreadable)));
+        new(_entities, _type, onUnreadable ?? throw new ArgumentNullException(nameof(onUnreadable)), _view);
 
     /// <summary>Counts the states that the background sweep has yet to rewrite for this build's migration steps and indexes.</summary>
     public async Task<long> CountOutdatedAsync(CancellationToken cancellation = default)
@@ -63,25 +70,22 @@ public sealed class EntityStates<TState>
         return types.Sum(each => each.Outdated);
     }
 
-    /// <summary>A linearizable read. Returns null if the entity does not exist.</summary>
-    public async Task<TState?> GetAsync(string id, CancellationToken cancellation = default)
-    {
-        ByteString key = _type.KeyOf(id);
-        await NewGate().RequireAsync(key, cancellation).ConfigureAwait(false);
-        EntityRow row = await _entities.Caller.LoadAsync(key, _entities.Timeout, cancellation).ConfigureAwait(false);
-        if (!row.State.IsEmpty)
-        {
-            return (TState)_type.Read(id, row.State, _entities.Crashes);
-        }
-
-        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
-        return null;
-    }
+    /// <summary>
+    /// A linearizable read. In a transaction's body it is part of the transaction, and sees its changes. Returns null
+    /// if the entity does not exist.
+    /// </summary>
+    public Task<TState?> GetAsync(string id, CancellationToken cancellation = default) =>
+        ReadGate.RunningTransaction is { } transaction && transaction.Caller == Caller && _view is null
+            ? transaction.Calls.Track(GetAsync(id, transaction, cancellation))
+            : GetAsync(id, transaction: null, cancellation);
 
     /// <summary>Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was asked for.</summary>
     /// <param name="page">Null for the first page, then <see cref="EntityPage{TState}.Next"/>.</param>
     /// <param name="limit">From 1 to 1,000.</param>
-    /// <param name="asOfOneMoment">Reads all shards and pages at the first page's moment, which shows each transaction whole or not at all. It is kept for ten seconds.</param>
+    /// <param name="asOfOneMoment">
+    /// Reads all shards and pages at the first page's moment, which shows each transaction whole or not at all. Ask
+    /// for each page within five seconds.
+    /// </param>
     public Task<EntityPage<TState>> ListAsync(string prefix = "", string? page = null, int limit = 100, bool asOfOneMoment = false, CancellationToken cancellation = default) =>
         ReadAsync(new Scan { Prefix = PrefixOf(prefix) }, search: null, page, limit, asOfOneMoment, cancellation);
 
@@ -145,7 +149,7 @@ public sealed class EntityStates<TState>
         {
             try
             {
-                var watch = new EntityWatch(_entities, _type.KeyOf(id), prefix: null, token: null, NewGate())
+                var watch = new EntityWatch(_entities, _type.KeyOf(id), prefix: null, token: null, NewWatchGate())
                 {
                     OnAbsent = failsOnDeletion ? () => DeletedProcess.ThrowIfGoneAsync(_entities, _type.KeyOf(id), cancellation) : null,
                 };
@@ -174,12 +178,12 @@ public sealed class EntityStates<TState>
     /// <param name="after">An <see cref="EntityChange{TState}.Token"/>, to go on from there.</param>
     /// <exception cref="EntityException"><see cref="EntityFailure.Cliff"/>: changes may have been missed.</exception>
     public IAsyncEnumerable<EntityChange<TState>> WatchAsync(string id, string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after, NewGate()), cancellation);
+        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after, NewWatchGate()), cancellation);
 
     /// <summary>As <see cref="WatchAsync"/>, for all entities whose ids begin with a prefix. The changes of each entity come in order.</summary>
     /// <inheritdoc cref="WatchAsync"/>
     public IAsyncEnumerable<EntityChange<TState>> WatchAllAsync(string prefix = "", string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after, NewGate()), cancellation);
+        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after, NewWatchGate()), cancellation);
 
     internal static void RequirePageSize(int limit)
     {
@@ -191,11 +195,38 @@ public sealed class EntityStates<TState>
 
     internal ReadGate NewGate() => new(_entities, _type, EntityReadKind.State);
 
+    internal ReadGate NewWatchGate() => _view is null
+        ? NewGate()
+        : throw new InvalidOperationException("A snapshot never changes. Watch the states of the EntityClient.");
+
+    internal EntityStates<TState> In(IShardView view) => new(_entities, _type, _onUnreadable, view);
+
+    /// <summary>Computes a result from states that all existed at one moment. It may have to begin again.</summary>
+    internal Task<T> AtOneMomentAsync<T>(Func<EntityStates<TState>, Task<T>> read, CancellationToken cancellation)
+    {
+        HashSet<string> reported = new(StringComparer.Ordinal);
+        Action<UnreadableEntity>? report = _onUnreadable is null ? null : ReportOnce;
+        return _view is not null
+            ? read(this)
+            : OneMoment.ReadAsync(
+                Caller, _entities.Timeout, view => read(new(_entities, _type, report, view)), cancellation);
+
+        void ReportOnce(UnreadableEntity entity)
+        {
+            if (reported.Add(entity.Id))
+            {
+                _onUnreadable!(entity);
+            }
+        }
+    }
+
+    internal Activity? StartSpan(string operation) => EntitySpans.StartRead(_type.Name, operation);
+
     internal async ValueTask<OrderedSearch> NewSearchAsync(ReadGate gate, CancellationToken cancellation)
     {
         CallWatch.Current?.HasQueried = true;
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
-        return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate);
+        return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate, _view);
 
         ByteString? Skip(EntityRow row, EntityException fault, bool showsOtherValue)
         {
@@ -217,6 +248,34 @@ public sealed class EntityStates<TState>
     }
 
     private ByteString PrefixOf(string prefix) => prefix == "" ? _type.Prefix : _type.KeyOf(prefix);
+
+    private async Task<TState?> GetAsync(string id, EntityTransaction? transaction, CancellationToken cancellation)
+    {
+        ByteString key = _type.KeyOf(id);
+        using Activity? span = StartSpan("get")?.SetTag(EntitySpans.IdTag, id);
+        var gate = new ReadGate(_entities, _type, EntityReadKind.State, isOfTransaction: transaction is not null);
+        ByteString state;
+        if (transaction is null)
+        {
+            await gate.RequireAsync(key, cancellation).ConfigureAwait(false);
+            Task<EntityRow> row = _view is Moment moment
+                ? moment.LoadAsync(key, new TimeLimit(Caller.Clock, _entities.Timeout), cancellation)
+                : Caller.LoadAsync(key, _entities.Timeout, cancellation);
+            state = (await row.ConfigureAwait(false)).State;
+        }
+        else
+        {
+            state = await transaction.ReadAsync(_type.Name, key, gate, cancellation).ConfigureAwait(false);
+        }
+
+        if (!state.IsEmpty)
+        {
+            return (TState)_type.Read(id, state, _entities.Crashes);
+        }
+
+        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
+        return null;
+    }
 
     /// <summary>Null if the state is unreadable, and the caller has asked to skip it.</summary>
     internal TState? TryRead(ByteString key, ByteString stored, IndexSearch? search = null)
@@ -261,43 +320,43 @@ public sealed class EntityStates<TState>
         first.Limit = limit;
         first.After = ByteString.CopyFrom(token.AsSpan(sizeof(ulong)));
         ReadGate gate = NewGate();
-        var scan = new EntityScan(_entities.Caller, _entities.Timeout, gate);
-        var moment = new LogTime(BinaryPrimitives.ReadUInt64BigEndian(token));
-        var deadline = new TimeLimit(_entities.Caller.Clock, _entities.Timeout);
-        if (moment != default)
+        using Activity? span = StartSpan(search is null ? "list" : "find");
+        var time = new LogTime(BinaryPrimitives.ReadUInt64BigEndian(token));
+        if (_view is not null || time != default)
         {
-            return await ListMoments.ReadAgainAsync(Caller, moment, ReadAtAsync, deadline, cancellation).ConfigureAwait(false);
+            return await ReadAtAsync(_view ?? new Moment(Caller, time)).ConfigureAwait(false);
         }
 
-        return await (asOfOneMoment && string.IsNullOrEmpty(page) ? ReadAtNewMomentAsync() : ReadAtAsync(ReadLevel.Strong)).ConfigureAwait(false);
-
-        async Task<EntityPage<TState>> ReadAtNewMomentAsync()
+        if (!asOfOneMoment || !string.IsNullOrEmpty(page))
         {
-            // The space and the index must be older than the moment.
-            var probe = new Scan(first) { Limit = 1, PassesLocks = true };
-            await scan.ReadShardsAsync(probe, ReadLevel.Strong, cancellation).ConfigureAwait(false);
-            var times = new ShardTimes(_entities.Caller, EntityRequests.Encode(new EntityRequest { Scan = probe }), deadline);
-            LogTime latest = await times.ReadLatestAsync(cancellation).ConfigureAwait(false);
-            return await ListMoments.ReadFirstAsync(Caller, latest, ReadAtAsync, deadline, cancellation).ConfigureAwait(false);
+            return await ReadAtAsync(view: null).ConfigureAwait(false);
         }
 
-        async Task<EntityPage<TState>> ReadAtAsync(ReadLevel level)
+        // The index must be older than the moment.
+        var deadline = new TimeLimit(Caller.Clock, _entities.Timeout);
+        await new EntityScan(Caller, _entities.Timeout)
+            .ReadShardsAsync(new Scan(first) { Limit = 1, PassesLocks = true }, cancellation).ConfigureAwait(false);
+        return await OneMoment.ReadPastAsync(Caller, deadline.Remaining, ReadAtAsync, cancellation)
+            .ConfigureAwait(false);
+
+        async Task<EntityPage<TState>> ReadAtAsync(IShardView? view)
         {
+            var scan = new EntityScan(Caller, _entities.Timeout, gate) { View = view };
             var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
             ByteString? next = first.After;
             do
             {
                 var rest = new Scan(first) { After = next, Limit = gate.HasHidden ? EntityRequests.MaxPageRows : limit };
                 (List<EntityRow> rows, next) = search is null
-                    ? await scan.ReadAsync(rest, level, cancellation).ConfigureAwait(false)
-                    : await search.ReadAsync(scan, rest, level, cancellation).ConfigureAwait(false);
+                    ? await scan.ReadAsync(rest, cancellation).ConfigureAwait(false)
+                    : await search.ReadAsync(scan, rest, cancellation).ConfigureAwait(false);
                 next = Fill(items, rows, search, limit) ?? next;
             }
             while (next is not null && items.Count < limit && (gate.HasHidden || search is { ReadsOutdated: true }));
 
             // A token must not give away the id of a hidden entity.
             next = next is not null && gate.HasHidden ? _type.KeyOf(items.GetAt(limit - 1).Key) : next;
-            BinaryPrimitives.WriteUInt64BigEndian(token, level.Moment.UnixMilliseconds);
+            BinaryPrimitives.WriteUInt64BigEndian(token, (view as Moment)?.Time.UnixMilliseconds ?? 0);
             return new EntityPage<TState>(items, next is null ? null : Base64Url.EncodeToString([.. token.AsSpan(0, sizeof(ulong)), .. next.Span]));
         }
     }

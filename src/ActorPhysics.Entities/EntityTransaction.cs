@@ -1,7 +1,9 @@
 using ActorPhysics.Client;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
-using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Keys;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -14,6 +16,8 @@ namespace ActorPhysics.Entities;
 /// </summary>
 public sealed class EntityTransaction
 {
+    private const int MaxNameLength = 100;
+
     private readonly SortedDictionary<string, EntityCopy> _copies = new(StringComparer.Ordinal);
     private readonly EntityClient _entities;
     private readonly Hold _hold;
@@ -22,6 +26,7 @@ public sealed class EntityTransaction
     private readonly TransactionHandlers _handlers;
     private readonly RecordedEvents _events = new();
     private bool _hasEnded;
+    private string? _firstCall;
 
     internal EntityTransaction(EntityClient entities, Hold hold, TimeLimit deadline, CancellationToken cancellation)
     {
@@ -29,11 +34,28 @@ public sealed class EntityTransaction
         _hold = hold;
         _deadline = deadline;
         _cancellation = cancellation;
-        Body = new Flow(entities.Services.Flows, entity: null);
+        Began = entities.Caller.Clock.GetUtcNow();
+        Body = new Flow(entities.Services.Flows, entity: null) { Transaction = this };
         Calls = new TransactionCalls(Body);
         Body.ContinuationRunner = Calls.RunContinuation;
         _handlers = new TransactionHandlers(entities, Body);
     }
+
+    /// <summary>
+    /// What traces, metrics and the dashboard call the transaction. The default is its first call, such as
+    /// "wallet/Debit". Use a few fixed names, without ids or personal data.
+    /// </summary>
+    public string? Name
+    {
+        get => field ?? _firstCall;
+        set => field = value is { Length: 0 or > MaxNameLength }
+            ? throw new ArgumentException($"A name has from 1 to {MaxNameLength} characters.", nameof(value))
+            : value;
+    }
+
+    internal EntityCaller Caller => _entities.Caller;
+
+    internal DateTimeOffset Began { get; }
 
     internal Flow Body { get; }
 
@@ -41,6 +63,18 @@ public sealed class EntityTransaction
 
     /// <summary>In order. Read it after the attempt has ended.</summary>
     internal ByteString[] Keys => [.. _copies.Values.Select(copy => copy.Key)];
+
+    /// <summary>In the order of their keys.</summary>
+    internal EntityCopy[] Copies
+    {
+        get
+        {
+            lock (_copies)
+            {
+                return [.. _copies.Values];
+            }
+        }
+    }
 
     /// <summary>Whether it waits in the client's lane when it reaches a hot entity.</summary>
     internal bool MayJoinLane { get; init; }
@@ -76,34 +110,75 @@ public sealed class EntityTransaction
     /// <summary>Returns a handle by the name under which the nodes have registered the entity's class.</summary>
     public EntityRef Get(string type, string id) => new(_entities, _entities.Types.Require(type), id, this);
 
-    internal async Task LoadAllAsync(ByteString[] keys)
+    /// <param name="earlier">Those of the attempt before, in the order of their keys.</param>
+    internal Task HoldAllAsync(EntityCopy[] earlier)
     {
-        foreach (ByteString key in keys)
+        foreach (EntityCopy copy in earlier)
         {
-            await LoadAsync(_copies[key.ToStringUtf8()] = new EntityCopy(key)).ConfigureAwait(false);
+            _copies[copy.Key.ToStringUtf8()] = new EntityCopy(copy.Key) { CanYield = copy.CanYield };
+        }
+
+        return Holds.TakeAsync(
+            Caller, _hold, Copies, (copy, yields) => copy.LoadAsync(Caller, _hold, yields, _deadline, _cancellation));
+    }
+
+    /// <summary>Returns an entity's state as the transaction has it, and has the commit check its version.</summary>
+    internal async Task<ByteString> ReadAsync(
+        string type, ByteString key, ReadGate gate, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        _firstCall ??= $"{type}/$get";
+        return Journal is null
+            ? await ReadCopyAsync().ConfigureAwait(false)
+            : await Journal.ReadAsync(key, ReadCopyAsync, RequireAccessAsync).ConfigureAwait(false);
+
+        // It takes its place among the entity's calls before it first waits.
+        async Task<ByteString> ReadCopyAsync()
+        {
+            var done = new TaskCompletionSource();
+            (EntityCopy copy, Task earlier) = Enqueue(key, done.Task);
+            try
+            {
+                await earlier.ConfigureAwait(false);
+                await RequireAccessAsync().ConfigureAwait(false);
+                await OpenAsync(_entities.Types.Require(type), copy).ConfigureAwait(false);
+                return copy.State.Bytes;
+            }
+            finally
+            {
+                done.SetResult();
+            }
+        }
+
+        async Task RequireAccessAsync()
+        {
+            try
+            {
+                await gate.RequireAsync(key, cancellation).ConfigureAwait(false);
+            }
+            catch (RefusedException)
+            {
+                WasRefusedByFilter = true;
+                throw;
+            }
         }
     }
 
     internal async ValueTask<CallReply> CallAsync(EntityType type, ByteString key, Message message)
     {
+        _firstCall ??= $"{type.Name}/{message.Name}";
         var done = new TaskCompletionSource();
         (EntityCopy copy, Task earlier) = Enqueue(key, done.Task);
         try
         {
             bool waits = !earlier.IsCompleted || copy.Row is null;
             await earlier.ConfigureAwait(false);
-            if (copy.Row is null)
-            {
-                await LoadAsync(copy).ConfigureAwait(false);
-            }
-
-            await RequireUnusedKeyAsync().ConfigureAwait(false);
+            await OpenAsync(type, copy).ConfigureAwait(false);
             if (waits)
             {
                 await _entities.Services.Flows.SwitchThread();
             }
 
-            copy.Commit ??= type.NewCommit(copy.Row!.Version);
             (Outcome outcome, StoredState after, UniqueClaim[] claims) = await (_entities.HasNodeCode
                 ? RunHereAsync(type, copy, message)
                 : RemoteHandlers.RunAsync(_entities.Caller, copy, message, _deadline, _cancellation)).ConfigureAwait(false);
@@ -220,6 +295,17 @@ public sealed class EntityTransaction
         }
     }
 
+    private async ValueTask OpenAsync(EntityType type, EntityCopy copy)
+    {
+        if (copy.Row is null)
+        {
+            await LoadAsync(copy).ConfigureAwait(false);
+        }
+
+        await RequireUnusedKeyAsync().ConfigureAwait(false);
+        copy.Commit ??= type.NewCommit(copy.Row!.Version);
+    }
+
     private async Task LoadAsync(EntityCopy copy)
     {
         // The others in a round must not wait for this transaction's key.
@@ -230,6 +316,7 @@ public sealed class EntityTransaction
 
         if (SeatFor(copy.Key) is { Turn.Task: var turn })
         {
+            copy.IsAwaited = true;
             Task waited = turn.WaitAsync(_deadline.Remaining, _entities.Caller.Clock, _cancellation);
             await TransactionLane.WaitAsync(waited, Seat!).ConfigureAwait(false);
             _cancellation.ThrowIfCancellationRequested();
@@ -244,7 +331,7 @@ public sealed class EntityTransaction
             }
         }
 
-        await copy.LoadAsync(_entities.Caller, _hold, _deadline, _cancellation).ConfigureAwait(false);
+        await copy.LoadAsync(_entities.Caller, _hold, yields: false, _deadline, _cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Joins the lane at the first hot entity. From then on every entity waits for the turn, since the round may have changed it.</summary>

@@ -141,7 +141,7 @@ internal static class EntitiesCommand
         {
             var scan = new Scan { Prefix = start, After = next, Limit = (int)Math.Min(left, EntityRequests.MaxPageRows), PassesLocks = true };
             var shards = new EntityScan(caller, caller.Client.Options.RequestTimeout);
-            (List<EntityRow> rows, next) = await shards.ReadAsync(scan, ReadLevel.Strong, cancellation);
+            (List<EntityRow> rows, next) = await shards.ReadAsync(scan, cancellation);
             left -= rows.Count;
             foreach (EntityRow row in rows)
             {

@@ -23,7 +23,7 @@ internal sealed class EntityExport(ByteString prefix)
         {
             var scan = new Scan { Prefix = prefix, After = next, Limit = EntityRequests.MaxPageRows };
             var shards = new EntityScan(caller, caller.Client.Options.RequestTimeout);
-            (List<EntityRow> rows, next) = await shards.ReadAsync(scan, ReadLevel.Strong, cancellation);
+            (List<EntityRow> rows, next) = await shards.ReadAsync(scan, cancellation);
             rows.ForEach(row => Print(EntityLine.Write(row)));
             withCollections += rows.Count(row => row.Collections.Count > 0);
         }

@@ -36,7 +36,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     private readonly List<PendingCall> _calls = [];
     private bool _isBusy;
     private Batch? _running;
-    private ulong _heldFor;
+    private Hold? _hold;
 
     // Ends the running batch, or the hold.
     private TimerHandle _timeout;
@@ -55,6 +55,13 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             {
                 return true;
             }
+        }
+
+        if (call.Call.Load is { Yields: true } load && FindRival(load) is { } rival)
+        {
+            byte[] refusal = EntityRequests.Encode(new EntityRow { HeldBy = rival.Name });
+            Runtime.Replies.Respond(call, new PeerAnswer(ResponseOutcome.Ok, refusal, ""));
+            return true;
         }
 
         if (_calls.Count >= MaxWaitingCalls)
@@ -93,7 +100,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     {
         // Nobody would release the hold of a copy that still waits.
         _calls.FindAll(each => each.Call.Load?.Transaction == transaction).ForEach(copy => copy.Call.Load.DurationMs = 0);
-        if (_heldFor != 0 && _heldFor == transaction)
+        if (_hold?.Transaction == transaction)
         {
             shard.Loop.CancelTimer(_timeout);
             Continue();
@@ -255,9 +262,13 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         shard.AfterPrefetch(tables => ReceiptTable.FirstReply(tables, key.Span, tables.RowOf(key.Span), origin, out _), shard.Loop, Continue);
     }
 
+    /// <summary>The hold of another transaction for which a load would have to wait; null if there is none.</summary>
+    private Hold? FindRival(Hold load) => _calls.Select(static each => each.Call.Load).Prepend(_hold)
+        .FirstOrDefault(each => each is { DurationMs: > 0 } && each.Transaction != load.Transaction);
+
     private void Continue()
     {
-        (_isBusy, _running, _heldFor) = (true, null, 0);
+        (_isBusy, _running, _hold) = (true, null, null);
         while (_calls.Count > 0)
         {
             if (_calls[0].Run?.TryGiveWay(_calls, shard.Loop.Now) == true)
@@ -369,7 +380,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         EndFirst(1, answer.IsDone ? answer with { Result = (byte[])[.. answer.Result.Span, .. version.ToByteArray()] } : answer);
         if (answer.IsDone && hold.DurationMs > 0)
         {
-            _heldFor = hold.Transaction;
+            _hold = hold;
             _timeout = shard.Loop.SetTimer(shard.Loop.Now + TimeSpan.FromMilliseconds(Math.Min(hold.DurationMs, LongestHoldMs)), this, tag: 0);
         }
         else

@@ -19,7 +19,7 @@ internal static class EntityOwners
                 new Scan { Prefix = prefix, After = next, Limit = EntityRequests.MaxPageRows, ListsOwners = true };
             var shards = new EntityScan(caller, caller.Client.Options.RequestTimeout);
             (List<EntityRow> rows, next) =
-                await shards.ReadAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+                await shards.ReadAsync(scan, cancellation).ConfigureAwait(false);
             found.AddRange(rows.Where(isWanted));
         }
 

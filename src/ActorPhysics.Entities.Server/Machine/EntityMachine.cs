@@ -146,6 +146,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         if (message is ScanPage page)
         {
             page.Time = _timeOfQuery.UnixMilliseconds;
+            page.Clock = Tables.Clock;
         }
 
         message.WriteTo(answer);

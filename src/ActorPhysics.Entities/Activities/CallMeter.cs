@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using ActorPhysics.Entities.Types;
@@ -11,12 +12,19 @@ internal sealed class CallMeter(Meter meter, InstrumentAdvice<double> seconds, E
 {
     private const string Unknown = "$unknown";
     private const string Transaction = "transaction";
+    private const int MaxTransactionNames = 200;
 
     private static readonly InstrumentAdvice<double> Bytes =
         new() { HistogramBucketBoundaries = [256, 1024, 4096, 16_384, 65_536, 131_072, 262_144] };
 
     private readonly Histogram<double> _calls = meter.CreateHistogram(
         "actorphysics.entity.call.duration", "s", "From a call's arrival until its outcome is committed or confirmed.", tags: null, seconds);
+
+    private readonly ConcurrentDictionary<string, bool> _names = new(StringComparer.Ordinal);
+
+    private readonly Histogram<double> _transactions = meter.CreateHistogram(
+        "actorphysics.entity.transaction.duration", "s", "A whole transaction, with all its attempts and waits.",
+        tags: null, seconds);
 
     private readonly Histogram<double> _sizes = meter.CreateHistogram(
         "actorphysics.entity.state.size", "By", "The size of an entity's state after each change.", tags: null, Bytes);
@@ -51,12 +59,16 @@ internal sealed class CallMeter(Meter meter, InstrumentAdvice<double> seconds, E
         Conflicted(type, request);
     }
 
-    public void TransactionConflicted(IEnumerable<ByteString> keys)
+    /// <param name="key">The entity that has changed; null if the transaction has seen none.</param>
+    public void TransactionConflicted(ByteString? key) =>
+        Conflicted((key is null ? null : types.Find(key.Span)?.Name) ?? Unknown, $"${Transaction}");
+
+    public void TransactionEnded(string name, ReplyKind kind, TimeSpan duration)
     {
-        foreach (EntityType type in keys.Select(key => types.Find(key.Span)).OfType<EntityType>().Distinct())
-        {
-            Conflicted(type.Name, $"${Transaction}");
-        }
+        bool isKnown = _names.ContainsKey(name) || (_names.Count < MaxTransactionNames && _names.TryAdd(name, true));
+        name = isKnown ? name : "$other";
+        recent.CallEnded(key: null, $"${Transaction}", name, kind, stateBytes: 0, duration);
+        _transactions.Record(duration.TotalSeconds, new("name", name), new("outcome", OutcomeOf(kind)));
     }
 
     /// <param name="stateBytes">0 unless the call has changed the state.</param>
@@ -69,13 +81,16 @@ internal sealed class CallMeter(Meter meter, InstrumentAdvice<double> seconds, E
 
         (string type, string request) = NamesOf(key, message);
         recent.CallEnded(key, type, request, kind, stateBytes, duration);
-        string outcome = kind switch { ReplyKind.Done => "done", ReplyKind.Refused => "refused", _ => "failed" };
+        string outcome = OutcomeOf(kind);
         _calls.Record(duration.TotalSeconds, new TagList { { "type", type }, { "request", request }, { "cause", cause }, { "outcome", outcome } });
         if (stateBytes > 0)
         {
             _sizes.Record(stateBytes, new("type", type), new("request", request));
         }
     }
+
+    private static string OutcomeOf(ReplyKind kind) =>
+        kind switch { ReplyKind.Done => "done", ReplyKind.Refused => "refused", _ => "failed" };
 
     private void Conflicted(string type, string request)
     {

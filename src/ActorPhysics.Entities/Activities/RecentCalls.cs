@@ -30,13 +30,18 @@ internal sealed class RecentCalls(TimeProvider clock)
     private long NowMs => Math.Max(0, clock.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <param name="stateBytes">0 unless the call has changed the state.</param>
-    public void CallEnded(ByteString key, string type, string request, ReplyKind kind, int stateBytes, TimeSpan duration)
+    /// <param name="key">Null for a whole transaction.</param>
+    public void CallEnded(
+        ByteString? key, string type, string request, ReplyKind kind, int stateBytes, TimeSpan duration)
     {
         lock (_gate)
         {
             Step step = CurrentStep();
             step.TallyOf(type, request).AddCall(kind, stateBytes, duration);
-            step.Entities.Add(key);
+            if (key is not null)
+            {
+                step.Entities.Add(key);
+            }
         }
     }
 

@@ -172,7 +172,9 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Sends a command, or a linearizable query, about one key.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation)
     {
-        if (Local is { } local && request.OperationCase is Operation.Load or Operation.Items or Operation.History or Operation.Receipt)
+        if (Local is { } local
+            && request.OperationCase is Operation.Load or Operation.Items or Operation.History or Operation.Receipt
+            or Operation.Check)
         {
             return QueryLocallyFirstAsync(local, request, new TimeLimit(Clock, timeout), cancellation);
         }
@@ -190,6 +192,14 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
             LocalReplica = local is null ? null : (shard, left) => local.TryScanAsync(shard, query, left, cancellation),
         };
         return scan.RunAsync(KeyRange.All, cancellation);
+    }
+
+    public async Task<(KeyRange Range, ScanPage Page)[]> ScanAsync(
+        Scan scan, ReadLevel level, TimeSpan timeout, CancellationToken cancellation)
+    {
+        byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
+        IReadOnlyList<ShardAnswer> answers = await ScanAsync(query, level, timeout, cancellation).ConfigureAwait(false);
+        return [.. answers.Select(static each => (each.Range, ScanPage.Parser.ParseFrom(each.Reply.Result.Span)))];
     }
 
     /// <summary>A linearizable read of an entity's row, past its activation.</summary>
@@ -242,10 +252,12 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     public Task<ShardMap> MapAsync(TimeSpan timeout, CancellationToken cancellation) => client.MapOfAsync(Space.Route, isFresh: false, timeout, cancellation, isPatient: true);
 
     public ValueTask<Reply<ReadOnlyMemory<byte>>> Submit(
-        RequestKind kind, ByteString key, IMessage payload, TimeSpan timeout, CancellationToken cancellation)
+        RequestKind kind, ByteString key, IMessage payload, TimeSpan timeout, CancellationToken cancellation,
+        ReadLevel? level = null)
     {
         PendingRequest request = client.Prepare(kind, default, EntityRequests.Encode(payload), timeout);
         (request.Space, request.Key, request.IsPatient) = (Space.Route, key.Memory, true);
+        request.ReadLevel = level ?? request.ReadLevel;
         return client.GetCore().Submit(request, cancellation);
     }
 

@@ -3,6 +3,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
@@ -19,6 +20,9 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
 
     private readonly TimeLimit _deadline = new(caller.Clock, timeout);
 
+    /// <summary>Null to read each shard as it is by then.</summary>
+    public IShardView? View { get; init; }
+
     /// <summary>What the shards have answered last.</summary>
     public (KeyRange Range, ScanPage Page)[] LastPages { get; private set; } = [];
 
@@ -28,13 +32,13 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     public bool IsOutOfTime => _deadline.Remaining is var left && left != Timeout.InfiniteTimeSpan && left < IndexPause;
 
     /// <inheritdoc cref="JoinAsync"/>
-    public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
+    public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(Scan scan, CancellationToken cancellation)
     {
         var rest = new Scan(scan) { TakesShortPage = true };
         List<EntityRow> rows = [];
         while (true)
         {
-            (KeyRange Range, ScanPage Page)[] pages = await ReadShardsAsync(rest, level, cancellation).ConfigureAwait(false);
+            (KeyRange Range, ScanPage Page)[] pages = await ReadShardsAsync(rest, cancellation).ConfigureAwait(false);
             (List<EntityRow> more, ByteString? end) = await JoinAsync(pages, cancellation).ConfigureAwait(false);
             rows.AddRange(more);
             if (rows.Count > scan.Limit)
@@ -72,13 +76,13 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     }
 
     /// <summary>Waits until every shard has built the index, and has those begin that no handler has told of it.</summary>
-    public async Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
+    public async Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(Scan scan, CancellationToken cancellation)
     {
         await caller.MapAsync(_deadline.Remaining, cancellation).ConfigureAwait(false);
         while (true)
         {
-            IReadOnlyList<ShardAnswer> answers = await AskAsync(scan, level, cancellation).ConfigureAwait(false);
-            (KeyRange Range, ScanPage Page)[] pages = [.. answers.Select(each => (each.Range, ScanPage.Parser.ParseFrom(each.Reply.Result.Span)))];
+            (KeyRange Range, ScanPage Page)[] pages = await (View?.ScanAsync(scan, _deadline, cancellation)
+                ?? caller.ScanAsync(scan, ReadLevel.Strong, _deadline.Remaining, cancellation)).ConfigureAwait(false);
             if (!Array.Exists(pages, each => each.Page.IsIndexIncomplete))
             {
                 RowsReceived += pages.Sum(each => each.Page.Rows.Count + each.Page.Outdated.Count);
@@ -95,7 +99,14 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
             }
 
             await caller.Runtime.DelayAsync(IndexPause, caller.Clock, cancellation).ConfigureAwait(false);
-            if (level.IsSnapshot || IsOutOfTime)
+            if (View is Moment && !IsOutOfTime)
+            {
+                string name = IndexNames.Describe(scan.Index);
+                throw new EntityException(
+                    EntityFailure.Cliff, $"The index on '{name}' was not built yet at this moment. Start again.");
+            }
+
+            if (IsOutOfTime)
             {
                 throw new RequestTimedOutException($"The index on '{IndexNames.Describe(scan.Index)}' is still being built.");
             }
@@ -105,10 +116,4 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     private static ByteString PlaceOf(EntityRow row) => row.Position.IsEmpty ? row.Key : row.Position;
 
     private static ByteString EndOf(ScanPage page) => page.PassedThrough.IsEmpty ? PlaceOf(page.Rows[^1]) : page.PassedThrough;
-
-    private async Task<IReadOnlyList<ShardAnswer>> AskAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
-    {
-        byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
-        return await caller.ScanAsync(query, level, _deadline.Remaining, cancellation).ConfigureAwait(false);
-    }
 }

@@ -33,7 +33,7 @@ internal sealed class IndexSearch(StateIndex index, object value)
 
     /// <inheritdoc cref="EntityScan.JoinAsync"/>
     public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(
-        EntityScan shards, Scan byValue, ReadLevel level, CancellationToken cancellation)
+        EntityScan shards, Scan byValue, CancellationToken cancellation)
     {
         try
         {
@@ -42,11 +42,13 @@ internal sealed class IndexSearch(StateIndex index, object value)
                 throw new RequestTimedOutException($"It got as far as '{byValue.After.ToStringUtf8()}'.");
             }
 
-            List<(KeyRange Range, ScanPage Page)> pages = [.. await shards.ReadShardsAsync(byValue, level, cancellation).ConfigureAwait(false)];
+            List<(KeyRange Range, ScanPage Page)> pages =
+                [.. await shards.ReadShardsAsync(byValue, cancellation).ConfigureAwait(false)];
             foreach ((Scan scan, bool isSample) in FurtherScans(byValue, [.. pages.Select(each => each.Page)]))
             {
                 ReadsOutdated = true;
-                foreach ((KeyRange range, ScanPage page) in await shards.ReadShardsAsync(scan, level, cancellation).ConfigureAwait(false))
+                foreach ((KeyRange range, ScanPage page) in await shards.ReadShardsAsync(scan, cancellation)
+                    .ConfigureAwait(false))
                 {
                     page.HasMore &= !isSample;
                     pages.Add((range, page));

@@ -6,18 +6,27 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Entities.Context;
 
 /// <summary>
-/// The spans of calls, handlers and consumers, by OpenTelemetry's conventions for RPC and messaging. Each is null while nobody listens.
+/// The spans of calls, reads, transactions, handlers and consumers, by OpenTelemetry's conventions for RPC, databases
+/// and messaging. Each is null while nobody listens.
 /// </summary>
 internal static class EntitySpans
 {
     private const string SystemName = "actorphysics";
-    private const string IdTag = "actorphysics.entity.id";
+    public const string IdTag = "actorphysics.entity.id";
 
     private static readonly string[] OptIns =
         Environment.GetEnvironmentVariable("OTEL_SEMCONV_STABILITY_OPT_IN")?.Split(',', StringSplitOptions.TrimEntries) ?? [];
 
     public static Activity? StartCall(string type, string id, string request) =>
         Telemetry.Source.HasListeners() ? StartRpc(ActivityKind.Client, parent: default, type, id, request) : null;
+
+    /// <param name="operation">Such as "get" or "query".</param>
+    public static Activity? StartRead(string type, string operation) => Telemetry.Source.HasListeners()
+        ? StartOfDatabase($"{operation} {type}", operation)?.SetTag("db.collection.name", type)
+        : null;
+
+    /// <summary>Its name is completed at its end.</summary>
+    public static Activity? StartTransaction() => StartOfDatabase("transaction", "transaction");
 
     /// <summary>A timer may fire for years, so each firing has a trace of its own, with a link to the one that set it.</summary>
     public static Activity? StartHandler(string type, string id, Message message, HandlerCause cause)
@@ -68,6 +77,10 @@ internal static class EntitySpans
 
     private static Activity? StartRpc(ActivityKind kind, ActivityContext parent, string type, string id, string request) =>
         Telemetry.Source.StartActivity($"{type}/{request}", kind, parent, RpcTags(OptIns, type, id, request));
+
+    private static Activity? StartOfDatabase(string name, string operation) => Telemetry.Source
+        .StartActivity(name, ActivityKind.Client)?.SetTag("db.system.name", SystemName)
+        .SetTag("db.operation.name", operation);
 
     private static Activity? StartProcess(string type, string id, string message, ActivityContext cause, bool isLinked)
     {

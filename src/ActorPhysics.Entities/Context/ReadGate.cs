@@ -24,20 +24,43 @@ internal sealed class ReadGate
     // Null if the read may see all entities.
     private readonly ReadFilters? _filters;
 
-    public ReadGate(EntityClient entities, EntityType type, EntityReadKind kind)
+    /// <param name="isOfTransaction">Whether <see cref="RunningTransaction"/> makes the read, and checks it.</param>
+    public ReadGate(EntityClient entities, EntityType type, EntityReadKind kind, bool isOfTransaction = false)
     {
+        if (!isOfTransaction)
+        {
+            RequireOutsideTransaction();
+            KeyScope.Current?.NoteRead(entities);
+        }
+
         bool mayHide = !entities.HasNodeCode || entities.Caller.Tenants.KeepsApart
             || entities.ReadFilters is { MayExist: true };
         _filters = mayHide && !IsInFilter.Value ? entities.ReadFilters : null;
         _entities = entities;
         _type = type;
         _kind = kind;
-        KeyScope.Current?.NoteRead(entities);
         Flow.Current?.HasUsedClient = true;
     }
 
     /// <summary>Whether a row was left out, so that a page may be short and its end may be a key that the caller must not see.</summary>
     public bool HasHidden { get; private set; }
+
+    /// <summary>The transaction whose body is reading; null if there is none.</summary>
+    public static EntityTransaction? RunningTransaction =>
+        Flow.Current is { Transaction: { } transaction, HasEnded: false } && !IsInFilter.Value ? transaction : null;
+
+    /// <summary>
+    /// A commit cannot check that no other entity has come to match, so two transactions could break a rule.
+    /// </summary>
+    public static void RequireOutsideTransaction()
+    {
+        if (RunningTransaction is not null)
+        {
+            throw new InvalidOperationException(
+                "This read cannot be part of a transaction: only GetAsync of the transaction's own client can. Make it "
+                + "before TransactAsync, and get the entities that it has found again inside.");
+        }
+    }
 
     /// <exception cref="RefusedException">The caller may not read the entity.</exception>
     public async ValueTask RequireAsync(ByteString key, CancellationToken cancellation)

@@ -24,7 +24,8 @@ internal sealed class ConsumerRoster(EntityCaller caller)
 
     public async Task<ConsumerId[]> ListAsync(CancellationToken cancellation)
     {
-        (List<EntityRow> rows, _) = await new EntityScan(caller, Timeout).ReadAsync(Scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+        (List<EntityRow> rows, _) =
+            await new EntityScan(caller, Timeout).ReadAsync(Scan, cancellation).ConfigureAwait(false);
         return [.. IdsOf(rows)];
     }
 

@@ -41,7 +41,7 @@ internal sealed class EventFeed(EntityClient entities, EntityType type)
 
         // A list waits for the locks on its type, which the feed passes.
         var scan = new Scan { Prefix = type.Prefix, Limit = 1 };
-        await new EntityScan(Caller, entities.Timeout).ReadShardsAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+        await new EntityScan(Caller, entities.Timeout).ReadShardsAsync(scan, cancellation).ConfigureAwait(false);
         return await ReadAsync(after, waits: false, cancellation).ConfigureAwait(false);
     }
 

@@ -34,7 +34,7 @@ internal sealed class NamedConsumer(EntityClient entities, EntityType type, stri
     {
         var scan = new Scan { Prefix = ByteString.CopyFromUtf8(KeyPrefix), Limit = EntityRequests.MaxPageRows, PassesLocks = true };
         var shards = new EntityScan(entities.Caller, entities.Timeout);
-        (List<EntityRow> rows, _) = await shards.ReadAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+        (List<EntityRow> rows, _) = await shards.ReadAsync(scan, cancellation).ConfigureAwait(false);
         return [.. rows.Select(row => row.Key.ToStringUtf8().Split('/', 3)).Select(parts => new ConsumerId(parts[1], parts[2], IsProjection: false))];
     }
 

@@ -47,6 +47,9 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Runs each continuation that was posted to the flow, in place of a plain call. Set it before <see cref="Start"/>.</summary>
     public Action<SendOrPostCallback, object?>? ContinuationRunner { get; set; }
 
+    /// <summary>Null unless it is a transaction's body.</summary>
+    public EntityTransaction? Transaction { get; init; }
+
     /// <summary>Marks the threads that the flow occupies. Set it before <see cref="Start"/>.</summary>
     public GuardedRun? Guarded { get; set; }
 

@@ -21,6 +21,9 @@ internal sealed class CallJournal(TransactionJournal? earlier)
     private readonly Dictionary<ulong, ulong> _equalCalls = [];
     private readonly TransactionJournal _notes = new();
 
+    /// <summary>Whether the body has read a state that the notes of the earlier run lack.</summary>
+    public bool HasNewReads { get; private set; }
+
     /// <summary>A hash of all calls so far, whatever their order.</summary>
     public ByteString Content
     {
@@ -39,6 +42,25 @@ internal sealed class CallJournal(TransactionJournal? earlier)
         {
             return _notes.Clone();
         }
+    }
+
+    /// <summary>
+    /// Notes a state that the body reads. A read is no part of <see cref="Content"/>, because a repeat may find the
+    /// state in a cache of its own, or miss it there.
+    /// </summary>
+    public async Task<ByteString> ReadAsync(ByteString key, Func<Task<ByteString>> read, Func<Task> requireAccess)
+    {
+        ulong id = Number(BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(key.Span)));
+        if (_earlier?.GetValueOrDefault(id) is { } noted)
+        {
+            await requireAccess().ConfigureAwait(false);
+            return noted.Json;
+        }
+
+        HasNewReads = true;
+        ByteString state = await read().ConfigureAwait(false);
+        Note(id, new CallReply { Json = state });
+        return state;
     }
 
     /// <param name="request">The hash of the request.</param>
@@ -75,9 +97,17 @@ internal sealed class CallJournal(TransactionJournal? earlier)
     {
         lock (_calls)
         {
-            ulong id = hash + CollectionsMarshal.GetValueRefOrAddDefault(_equalCalls, hash, out _)++;
+            ulong id = Number(hash);
             _calls.Add(id);
             return id;
+        }
+    }
+
+    private ulong Number(ulong hash)
+    {
+        lock (_calls)
+        {
+            return hash + CollectionsMarshal.GetValueRefOrAddDefault(_equalCalls, hash, out _)++;
         }
     }
 

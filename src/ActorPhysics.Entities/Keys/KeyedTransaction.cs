@@ -75,7 +75,7 @@ internal sealed class KeyedTransaction<T>(
         var journal = new CallJournal(notes);
         var runner = new TransactionRunner<T>(entities, body, key: null, cancellation);
         (T? result, ExceptionDispatchInfo? failure) = await runner.ReplayAsync(journal).ConfigureAwait(false);
-        if (journal.Content != earlier.Use.Content)
+        if (journal.Content != earlier.Use.Content || (journal.HasNewReads && !earlier.Use.HasEffect))
         {
             cancellation.ThrowIfCancellationRequested();
             return failure?.SourceException is RequestTimedOutException late ? throw late : null;

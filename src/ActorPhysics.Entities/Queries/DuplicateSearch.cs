@@ -63,7 +63,7 @@ internal sealed class DuplicateSearch(EntityCaller caller, EntityType type, Orde
     {
         var scan = new Scan { Prefix = type.Prefix, Index = index.StoredName, Range = _rest!.Range, Limit = 1 };
         EntityScan shards = NewSearch().Shards;
-        await shards.ReadShardsAsync(scan, ReadLevel.Strong, CancellationToken.None).ConfigureAwait(false);
+        await shards.ReadShardsAsync(scan, CancellationToken.None).ConfigureAwait(false);
         long outdated = shards.LastPages.SelectMany(each => each.Page.Stamps).Where(row => !index.Trusts(row)).Sum(row => row.States);
         return outdated > EntityRequests.MaxPageRows;
     }

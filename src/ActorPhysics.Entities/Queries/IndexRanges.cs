@@ -147,7 +147,8 @@ internal sealed class IndexRanges(
             scan.OutdatedAfter = outdatedAfter;
         }
 
-        (KeyRange Range, ScanPage Page)[] pages = await shards.ReadShardsAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+        (KeyRange Range, ScanPage Page)[] pages =
+            await shards.ReadShardsAsync(scan, cancellation).ConfigureAwait(false);
         _hasShardGivenUp |= _outdated is not [] && Array.Exists(pages, each => !each.Page.HasAllOutdated && UntrustedIn(each.Page).Any());
         return pages;
     }

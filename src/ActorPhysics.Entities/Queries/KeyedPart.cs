@@ -49,14 +49,15 @@ internal sealed record KeyedPart(Condition[] Conditions, Scan First) : QueryPart
 
         var rest = new Scan(First) { After = after, Limit = limit };
         (List<EntityRow> rows, ByteString? next) =
-            await (Search?.ReadAsync(search.Shards, rest, ReadLevel.Strong, cancellation) ?? ListAsync()).ConfigureAwait(false);
+            await (Search?.ReadAsync(search.Shards, rest, cancellation) ?? ListAsync()).ConfigureAwait(false);
         return new QueryBatch(
             [.. from row in rows where Search?.MayMatch(row.State) != false select new Candidate(PlaceOf(row.Key.Span), row, this)],
             next is null ? null : PlaceOf(next.Span));
 
         async Task<(List<EntityRow>, ByteString?)> ListAsync()
         {
-            (KeyRange, ScanPage)[] pages = await search.Shards.ReadShardsAsync(rest, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+            (KeyRange, ScanPage)[] pages =
+                await search.Shards.ReadShardsAsync(rest, cancellation).ConfigureAwait(false);
             return await search.Shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
         }
     }

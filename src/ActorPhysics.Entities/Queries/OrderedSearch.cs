@@ -4,6 +4,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization.Stored;
 using ActorPhysics.Wire.Protos.Entities;
@@ -19,9 +20,11 @@ internal delegate ByteString? UnreadableRule(EntityRow row, EntityException faul
 /// Reads a range of an ordered index from all shards. Its rows are right only for states that were written under this build's meaning of the
 /// members. It reads the others themselves, and all states while those are the most. See docs/design/queries.md.
 /// </summary>
-internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSpan timeout, UnreadableRule onUnreadable, ReadGate? gate = null)
+internal sealed class OrderedSearch(
+    EntityCaller caller, EntityType type, TimeSpan timeout, UnreadableRule onUnreadable, ReadGate? gate = null,
+    IShardView? view = null)
 {
-    private readonly EntityScan _shards = new(caller, timeout, gate);
+    private readonly EntityScan _shards = new(caller, timeout, gate) { View = view };
 
     /// <summary>Reads under this search's timeout and read filters.</summary>
     public EntityScan Shards => _shards;
@@ -64,8 +67,8 @@ internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSp
         return others;
     }
 
-    /// <param name="met">The hashes of the entities that have been counted; null if no match can move.</param>
-    public async Task<long> CountAsync(QueryPlan plan, HashSet<UInt128>? met, CancellationToken cancellation)
+    /// <summary>The search needs a view, so that no match moves meanwhile.</summary>
+    public async Task<long> CountAsync(QueryPlan plan, CancellationToken cancellation)
     {
         long count = 0;
         long receivedBefore = _shards.RowsReceived;
@@ -89,7 +92,7 @@ internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSp
 
         return count;
 
-        void Count(EntityRow row) => count += met?.Add(MetEntities.HashOf(row.Key)) == false ? 0 : 1;
+        void Count(EntityRow row) => count++;
     }
 
     private static bool IsUpTo(ByteString place, ByteString? end) => end is null || EntityScan.KeyOrder.Compare(place, end) <= 0;
@@ -196,7 +199,7 @@ internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSp
         for (ByteString? after = ByteString.Empty; after is not null;)
         {
             var scan = new Scan(states) { Prefix = type.Prefix, After = after, Limit = EntityRequests.MaxPageRows, TakesShortPage = true };
-            (KeyRange, ScanPage)[] pages = await _shards.ReadShardsAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+            (KeyRange, ScanPage)[] pages = await _shards.ReadShardsAsync(scan, cancellation).ConfigureAwait(false);
             (List<EntityRow> rows, after) = await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
             rows.FindAll(row => TryPlace(plan, row)).ForEach(visit);
             RequireTimeForStates(after is not null, plan);

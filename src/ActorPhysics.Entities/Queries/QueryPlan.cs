@@ -58,7 +58,8 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
 
         OrderedIndex index = indexes.Where(Fits).MinBy(each => each.Members.Length) ?? throw new ArgumentException(
             $"{type.State.Name} has no index for this query. "
-            + $"Put [OrderedIndex({string.Join(", ", needed.Select(name => $"nameof({name})"))})] on it, or use Scan.",
+            + $"Put [OrderedIndex({string.Join(", ", needed.Select(name => $"nameof({name})"))})] on it, "
+            + "or let a Scan test what no index has.",
             nameof(conditions));
         StateIndex? last = ranged is [] ? null : index.Members[equal.Length];
         if (last is not null && (last.Name == order || bounds.Any(each => each.Comparison != Comparison.NotEqual)))

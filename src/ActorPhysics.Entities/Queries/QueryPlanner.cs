@@ -60,19 +60,8 @@ internal sealed class QueryPlanner(EntityType type, string? order, bool isDescen
         return new QueryUnion([.. placed.OrderBy(part => part.Head, EntityScan.KeyOrder)], mark);
     }
 
-    /// <summary>Among rivals, a bound that moved between pages could hand a state to a part that has been read already.</summary>
-    private static IEnumerable<ByteString> FixedBoundsOf(QueryPart[] parts) => Array.Exists(parts, part => part.Rivals is not [])
-        ? parts.OfType<OrderedPart>().Select(part => part.Plan.Range.ToByteString()).Order(EntityScan.KeyOrder)
-        : Enumerable.Empty<ByteString>();
-
-    /// <summary>Parts of one identity give a state the same place, so they need not be told apart.</summary>
-    private static Condition[][] RivalsOf(QueryPart part, IEnumerable<QueryPart> earlier) =>
-        [.. from each in earlier
-            where each.Identity != part.Identity && !Filter.AreDisjoint(each.Conditions, part.Conditions)
-            select each.Conditions];
-
     /// <summary>Null if no index fits.</summary>
-    private QueryUnion? TryPlan(Filter filter)
+    public QueryUnion? TryPlan(Filter filter)
     {
         try
         {
@@ -83,6 +72,20 @@ internal sealed class QueryPlanner(EntityType type, string? order, bool isDescen
             return null;
         }
     }
+
+    /// <summary>
+    /// Among rivals, a bound that moved between pages could hand a state to a part that has been read already.
+    /// </summary>
+    private static IEnumerable<ByteString> FixedBoundsOf(QueryPart[] parts) =>
+        Array.Exists(parts, part => part.Rivals is not [])
+        ? parts.OfType<OrderedPart>().Select(part => part.Plan.Range.ToByteString()).Order(EntityScan.KeyOrder)
+        : Enumerable.Empty<ByteString>();
+
+    /// <summary>Parts of one identity give a state the same place, so they need not be told apart.</summary>
+    private static Condition[][] RivalsOf(QueryPart part, IEnumerable<QueryPart> earlier) =>
+        [.. from each in earlier
+            where each.Identity != part.Identity && !Filter.AreDisjoint(each.Conditions, part.Conditions)
+            select each.Conditions];
 
     /// <summary>Without an order the parts follow one another. With one, every place begins with the sort key of that member.</summary>
     private ByteString HeadOf(QueryPart part) => order is not null && part is OrderedPart range

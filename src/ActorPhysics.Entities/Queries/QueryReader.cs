@@ -105,7 +105,11 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
             rows = Math.Min(rows, scan?.MaxBatchRows ?? EntityRequests.MaxPageRows);
             long began = caller.Clock.GetTimestamp();
             OrderedSearch search = shared ?? await states.NewSearchAsync(gate, cancellation).ConfigureAwait(false);
-            QueryBatch batch = await union.ReadAsync(search, after, rows, cancellation).ConfigureAwait(false);
+            QueryBatch batch;
+            using (shared is null ? states.StartSpan("batch") : null)
+            {
+                batch = await union.ReadAsync(search, after, rows, cancellation).ConfigureAwait(false);
+            }
 
             // The pause precedes the results, so that the pace also holds from one page to the next.
             if (scan?.PauseAfter(search.Shards.RowsReceived, caller.Clock.GetElapsedTime(began)) is { Ticks: > 0 } pause)

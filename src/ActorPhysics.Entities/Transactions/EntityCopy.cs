@@ -27,6 +27,18 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>As it was read; null until then.</summary>
     public EntityRow? Row { get; private set; }
 
+    /// <summary>Whether an earlier load has shown that the entity's shard knows <see cref="Hold.Yields"/>.</summary>
+    public bool CanYield { get; set; }
+
+    /// <summary>Whether its last load has yielded.</summary>
+    public bool HasYielded { get; private set; }
+
+    /// <summary>The name of the last transaction to which a load has yielded; null if none has.</summary>
+    public string? HeldBy { get; private set; }
+
+    /// <summary>Whether a load, or the wait for a turn, has begun and has not succeeded.</summary>
+    public bool IsAwaited { get; set; }
+
     /// <summary>The state on which the first handler ran. In a round, earlier transactions may have changed it since it was read.</summary>
     public StoredState FirstState { get; private set; }
 
@@ -44,13 +56,26 @@ internal sealed class EntityCopy(ByteString key)
     private bool IsChangedAndNotErased =>
         !EntityEnvelope.IsInternal(key.Span) && Commit!.Outcomes.Count > 0 && !Commit.Outcomes.Any(each => each.Erases);
 
-    public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
+    public async Task LoadAsync(
+        EntityCaller caller, Hold hold, bool yields, TimeLimit limit, CancellationToken cancellation)
     {
         try
         {
-            var load = new EntityCall { Key = key, Load = new Hold(hold) { RunsOnNodes = true } };
+            var wanted = new Hold(hold) { RunsOnNodes = true, Yields = yields, Name = CanYield ? hold.Name : "" };
+            var load = new EntityCall { Key = key, Load = wanted };
+            IsAwaited = true;
             Reply<ReadOnlyMemory<byte>> loaded = await SendAsync(caller, load, limit, cancellation).ConfigureAwait(false);
-            Begin(caller, EntityRow.Parser.ParseFrom(loaded.Result.Span));
+            EntityRow row = EntityRow.Parser.ParseFrom(loaded.Result.Span);
+            IsAwaited = false;
+            HasYielded = row.HasHeldBy;
+            if (HasYielded)
+            {
+                HeldBy = row.HeldBy;
+                return;
+            }
+
+            CanYield = row.MachineVersion >= EntityVersions.Release07;
+            Begin(caller, row);
         }
         catch (OutcomeUnknownException)
         {
@@ -77,7 +102,7 @@ internal sealed class EntityCopy(ByteString key)
     {
         try
         {
-            var release = new EntityCall { Key = key, Release = hold };
+            var release = new EntityCall { Key = key, Release = new Hold(hold) { Name = "" } };
             await caller.SendAsync(release, TimeSpan.FromMilliseconds(hold.DurationMs), CancellationToken.None).ConfigureAwait(false);
             return true;
         }
@@ -85,6 +110,13 @@ internal sealed class EntityCopy(ByteString key)
         {
             return false;
         }
+    }
+
+    /// <summary>Releases the hold, and forgets what was read under it.</summary>
+    public Task GiveUpAsync(EntityCaller caller, Hold hold)
+    {
+        Row = null;
+        return TryReleaseAsync(caller, hold);
     }
 
     /// <summary>Only the last state is kept, so that no watcher sees the inside of a transaction.</summary>
@@ -137,7 +169,7 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>Only what was read. A handler that the body has left running may still change this copy.</summary>
     public EntityCopy WithoutChanges()
     {
-        var read = new EntityCopy(key) { Commit = CommitWithoutOutcomes() };
+        var read = new EntityCopy(key) { Commit = CommitWithoutOutcomes(), CanYield = CanYield };
         read.Begin(Row!, FirstState);
         return read;
     }
@@ -161,9 +193,17 @@ internal sealed class EntityCopy(ByteString key)
         return TransactionStep.Do(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = Commit }));
     }
 
+    /// <summary>Makes the check of an entity that was only read by a linearizable read, without the log.</summary>
+    public async Task<bool> IsCurrentAsync(EntityCaller caller, TimeLimit limit, CancellationToken cancellation)
+    {
+        Reply<ReadOnlyMemory<byte>> verdict = await caller
+            .AskShardAsync(CheckOf(key, Commit!.ExpectedVersion), limit.Remaining, cancellation).ConfigureAwait(false);
+        return verdict.Result.Span is [(byte)Verdict.Done];
+    }
+
     public static TransactionStep ExpectVersion(ByteString key, ulong version)
     {
-        var check = new EntityRequest { Key = key, Check = new Commit { ExpectedVersion = version } };
+        EntityRequest check = CheckOf(key, version);
         return TransactionStep.Expect(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
     }
 
@@ -182,6 +222,9 @@ internal sealed class EntityCopy(ByteString key)
             throw new RequestTimedOutException($"The transaction could not read the items of '{key.ToStringUtf8()}'.");
         }
     }
+
+    private static EntityRequest CheckOf(ByteString key, ulong version) =>
+        new() { Key = key, Check = new Commit { ExpectedVersion = version } };
 
     /// <summary>It gives up ahead of the transaction's own time limit, whose message would not name the import.</summary>
     private static async ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(

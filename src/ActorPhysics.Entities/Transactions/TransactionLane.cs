@@ -65,7 +65,7 @@ internal sealed class TransactionLane(EntityCaller caller)
             var round = new TransactionRound(caller);
             IEnumerable<ByteString> hot = seats.Select(seat => seat.HotKey).Concat(_lastShared.Where(HotKeys.Contains));
             await round.LoadAsync(hot, seats.SelectMany(seat => seat.ReadKeys), new TimeLimit(caller.Clock, ShardTime)).ConfigureAwait(false);
-            foreach (Seat seat in seats.Where(seat => !round.Holds(seat.HotKey)))
+            foreach (Seat seat in seats.Where(seat => !round.HasHold(seat.HotKey)))
             {
                 seat.Offer.TrySetResult(null);
                 seat.Turn.SetResult(null);

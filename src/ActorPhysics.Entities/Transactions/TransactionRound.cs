@@ -21,7 +21,8 @@ internal sealed class TransactionRound(EntityCaller caller)
     private readonly Dictionary<ByteString, int> _writers = [];
     private readonly List<TransactionStep> _receipts = [];
     private readonly List<EntityCopy> _held = [];
-    private readonly Hold _hold = new() { Transaction = caller.Runtime.NextId() | 1, DurationMs = HoldMs };
+    private readonly Hold _hold =
+        new() { Transaction = caller.Runtime.NextId() | 1, DurationMs = HoldMs, Name = "$shared" };
     private int _bytes;
 
     /// <summary>Watchers would not see a deletion that a later outcome of the same commit undoes, so one ends the round.</summary>
@@ -35,10 +36,13 @@ internal sealed class TransactionRound(EntityCaller caller)
     /// </summary>
     public async Task LoadAsync(IEnumerable<ByteString> hot, IEnumerable<ByteString> others, TimeLimit limit)
     {
-        foreach (ByteString key in hot.Distinct().OrderBy(key => key.ToStringUtf8(), StringComparer.Ordinal).TakeWhile(_ => !limit.IsPast))
+        _held.AddRange(hot.Distinct().OrderBy(key => key.ToStringUtf8(), StringComparer.Ordinal)
+            .Select(key => new EntityCopy(key) { CanYield = caller.Lane.HotKeys.CanYield(key) }));
+        await Holds.TakeAsync(caller, _hold, [.. _held], (copy, yields) => HoldAsync(copy, yields, limit))
+            .ConfigureAwait(false);
+        lock (_copies)
         {
-            _held.Add(new EntityCopy(key));
-            await HoldAsync(_held[^1], limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _held.FindAll(copy => copy.Row is not null).ForEach(copy => _copies.Add(copy.Key, copy));
         }
 
         // An entity that cannot be read is left to the transactions, which then meet the failure themselves.
@@ -46,7 +50,7 @@ internal sealed class TransactionRound(EntityCaller caller)
         await Task.WhenAll(rest.Select(key => ReadVersionAsync(key, limit))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    public bool Holds(ByteString key) => _held.Exists(copy => copy.Key == key && copy.Row is not null);
+    public bool HasHold(ByteString key) => _held.Exists(copy => copy.Key == key && copy.Row is not null);
 
     /// <summary>Starts a transaction's copy from the round's present state, if the round has the entity.</summary>
     public bool TryShare(EntityCopy copy)
@@ -57,6 +61,8 @@ internal sealed class TransactionRound(EntityCaller caller)
             {
                 copy.Begin(own.Row!, own.State);
                 copy.LastRecorder = own.LastRecorder;
+                copy.CanYield = own.CanYield;
+                copy.IsAwaited = false;
             }
 
             return own is not null;
@@ -91,12 +97,12 @@ internal sealed class TransactionRound(EntityCaller caller)
 
     public void Release() => _held.ForEach(copy => _ = copy.TryReleaseAsync(caller, _hold));
 
-    private async Task HoldAsync(EntityCopy copy, TimeLimit limit)
+    private async Task HoldAsync(EntityCopy copy, bool yields, TimeLimit limit)
     {
-        await copy.LoadAsync(caller, _hold, limit, CancellationToken.None).ConfigureAwait(false);
-        lock (_copies)
+        if (!limit.IsPast)
         {
-            _copies.Add(copy.Key, copy);
+            await copy.LoadAsync(caller, _hold, yields, limit, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

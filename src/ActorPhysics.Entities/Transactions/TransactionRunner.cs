@@ -26,6 +26,9 @@ internal sealed class TransactionRunner<T>(
     private const int MaxAttemptsInLane = 8;
     private const int MaxTimeoutsInLane = 2;
 
+    private static readonly TransactionOutcome Confirmed =
+        new(TransactionFate.Committed, new TransactionHandle(default, []));
+
     private readonly TimeLimit _deadline = new(entities.Caller.Clock, entities.Timeout);
 
     private EntityCaller Caller => entities.Caller;
@@ -34,8 +37,30 @@ internal sealed class TransactionRunner<T>(
 
     public async Task<T> RunAsync()
     {
+        using var report = new TransactionReport(Caller);
+        try
+        {
+            T result = await RunAttemptsAsync(report).ConfigureAwait(false);
+            report.OnEnded(fault: null);
+            return result;
+        }
+        catch (RequestTimedOutException late)
+        {
+            var explained = new RequestTimedOutException(report.Explain(late.Message));
+            report.OnEnded(explained);
+            throw explained;
+        }
+        catch (Exception fault)
+        {
+            report.OnEnded(fault);
+            throw;
+        }
+    }
+
+    private async Task<T> RunAttemptsAsync(TransactionReport report)
+    {
         EntityTransaction attempt = BeginAttempt(UnconfirmedLoads.NewHold(Caller.Runtime));
-        ByteString[] held = [];
+        EntityCopy[] held = [];
         int timeouts = 0;
         for (int number = 1; ; number++)
         {
@@ -47,7 +72,7 @@ internal sealed class TransactionRunner<T>(
             long began = Caller.Clock.GetTimestamp();
             try
             {
-                await attempt.LoadAllAsync(held).ConfigureAwait(false);
+                await attempt.HoldAllAsync(held).ConfigureAwait(false);
                 bool isOnCallersThread = key is null && number == 1;
                 (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt, isOnCallersThread).ConfigureAwait(false);
                 if (await attempt.FirstReply.ConfigureAwait(false) is { } late)
@@ -66,18 +91,18 @@ internal sealed class TransactionRunner<T>(
             finally
             {
                 attempt.Release();
+                report.OnAttemptEnded(attempt);
             }
-
-            Caller.Meter?.TransactionConflicted(attempt.Keys);
 
             // Transactions with holds of their own pass one by one. If one slow round sent all that way, the lane would starve behind them.
             timeouts += attempt.Seat is { HasTimedOut: true } ? 1 : 0;
             bool usesLane = number < MaxAttemptsInLane && timeouts < MaxTimeoutsInLane
                 && attempt is { MayJoinLane: true, Seat: not { MustRunAlone: true } }
                 && Array.Exists(attempt.Keys, Caller.Lane.HotKeys.Contains);
-            held = usesLane ? [] : attempt.Keys;
+            held = usesLane ? [] : attempt.Copies;
             uint holdMs = usesLane ? 0 : (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds));
-            attempt = BeginAttempt(new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs });
+            attempt = BeginAttempt(
+                new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs, Name = report.Name });
         }
     }
 
@@ -227,12 +252,20 @@ internal sealed class TransactionRunner<T>(
 
     private async Task<TransactionOutcome?> CommitAloneAsync(Offer offer)
     {
+        if (offer.NeedsNoLog)
+        {
+            bool[] areCurrent = await Task
+                .WhenAll(offer.Copies.Select(copy => copy.IsCurrentAsync(Caller, _deadline, cancellation)))
+                .ConfigureAwait(false);
+            return areCurrent.Contains(false) ? null : Confirmed;
+        }
+
         List<TransactionStep> steps = [.. offer.Copies.Select(copy => copy.ToStep(Caller.Runtime))];
         steps.AddRange(offer.Receipt is null ? [] : [offer.Receipt]);
         TransactionOutcome outcome = await Caller.Transactions.ExecuteAsync(steps, _deadline.Remaining, cancellation).ConfigureAwait(false);
         if (outcome.Fate == TransactionFate.Aborted)
         {
-            Caller.Lane.HotKeys.NoteAbort(offer.Copies.Where(copy => copy.Commit!.Outcomes.Count > 0).Select(copy => copy.Key));
+            Caller.Lane.HotKeys.NoteAbort(offer.Copies.Where(copy => copy.Commit!.Outcomes.Count > 0));
         }
 
         return outcome;

@@ -158,7 +158,8 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         {
             // What an undecided transaction writes will be in the feed.
             var scan = new Scan { Prefix = prefix, After = after, Limit = EntityRequests.MaxPageRows, PassesLocks = true };
-            return await new EntityScan(entities.Caller, entities.Timeout).ReadAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+            return await new EntityScan(entities.Caller, entities.Timeout).ReadAsync(scan, cancellation)
+                .ConfigureAwait(false);
         }
 
         EntityRow row = await entities.Caller.LoadAsync(watched, entities.Timeout, cancellation).ConfigureAwait(false);

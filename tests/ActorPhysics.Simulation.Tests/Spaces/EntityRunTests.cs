@@ -16,13 +16,14 @@ public sealed class EntityRunTests
         {
             "TwoActivations", "Crash", "Partition", "WallJump", "Split", "Merge", "Restored", "CallRefused", "CallInDoubt", "HandlerFailed", "KeyRepeated", "KeyReused", "Deletion",
             "TimerFired", "MessageHandled", "AnswerHandled", "TransactionCommitted", "WatchResumed", "Lookup", "ListAtOneMoment",
+            "TillsAudited",
             "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
             "AttemptBooked", "KeyAtLimit", "BatchAtLimit", "ChildrenJoined", "CallsJoined",
             "EarlyAnswer", "RunAcrossShards", "RunWithinShard", "DeliveryWithinShard", "LateWorkRequeued", "PeriodMissed",
             "FollowerCallServed", "FollowerCallForwarded", "FollowerQueryServed", "FollowerQueryForwarded",
         };
 
-        // Few runs last until a job starts. Seed 87 does, and has a condition that comes true just after an answer has arrived.
+        // Seed 87 has processes.
         IEnumerable<ulong> seeds = Enumerable.Range(1, 60).Prepend(87).Select(seed => (ulong)seed);
         foreach (ulong seed in seeds.TakeWhile(_ => missing.Count > 0))
         {

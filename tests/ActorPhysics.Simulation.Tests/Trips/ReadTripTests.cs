@@ -41,7 +41,7 @@ public sealed class ReadTripTests
         Assert.Equal(1, world.Count(() => jar.AskOrRefusalAsync(new CountBeans(Twist.Refuses))));
         Assert.Equal(1, world.Count(() => jars.GetAsync(_id)));
         Assert.Equal(1, world.Count(() => jars.ListAsync()));
-        Assert.Equal(1, world.Count(() => jars.Where(state => state.Beans == 1).CountAsync()));
+        Assert.Equal(1, world.Count(() => jars.Where(state => state.Beans == 1).ReadAsync()));
         Assert.Equal(1, world.Count(() => Task.WhenAll(Enumerable.Range(0, 50).Select(_ => jar.AskAsync(new CountBeans())))));
     });
 

@@ -29,6 +29,75 @@ public sealed class TransactionTripTests
         Assert.Equal(3, world.Count(() => world.Client.TransactAsync(BodyAsync)));
     });
 
+    [Fact]
+    public void A_transaction_that_only_reads_writes_nothing() => TransactionPlots.Play(world =>
+    {
+        string[] purses = [.. Enumerable.Range(0, 3).Select(shard => world.NewPurse(shard, coins: 1))];
+        world.Settle();
+        ulong[] before = [.. Enumerable.Range(0, 3).Select(world.EntriesOf)];
+        Task BodyAsync(EntityTransaction transaction) =>
+            Task.WhenAll(purses.Select(purse => transaction.AddAsync(purse, 0)));
+
+        Assert.Equal(2, world.Count(() => world.Client.TransactAsync(BodyAsync)));
+
+        world.Settle();
+        Assert.Equal(before, Enumerable.Range(0, 3).Select(world.EntriesOf));
+    });
+
+    [Fact]
+    public void A_second_attempt_takes_its_holds_together() => TransactionPlots.Play(world =>
+    {
+        double CountSecondAttempt(int width)
+        {
+            string[] purses = [.. Enumerable.Range(0, width).Select(number => world.NewPurse(number % 3, coins: 1))];
+            TaskCompletionSource pause = new();
+            int runs = 0;
+            Task call = world.Begin(() => world.Client.TransactAsync(async transaction =>
+            {
+                await Task.WhenAll(purses.Select(purse => transaction.AddAsync(purse, 1)));
+                runs++;
+                await pause.Task;
+            }));
+            world.Stage.Until(() => runs == 1);
+            world.Add(purses[0], 1);
+
+            double trips = world.Count(() =>
+            {
+                pause.SetResult();
+                return call;
+            });
+            Assert.Equal(2, runs);
+            return trips;
+        }
+
+        Assert.InRange(CountSecondAttempt(width: 60), 0, 2 * CountSecondAttempt(width: 3));
+    });
+
+    [Fact]
+    public void Wide_and_narrow_transactions_on_the_same_entities_all_end() => TransactionPlots.Play(world =>
+    {
+        string[] purses = [.. Enumerable.Range(0, 12).Select(number => world.NewPurse(number % 3, coins: 1))];
+        async Task RepeatAsync(int node, string[] wanted)
+        {
+            for (int i = 0; i < 8; i++)
+            {
+                await world.ClientOf(node).TransactAsync(
+                    transaction => Task.WhenAll(wanted.Select(purse => transaction.AddAsync(purse, 1))));
+            }
+        }
+
+        Task[] callers =
+        [
+            .. Enumerable.Range(0, 3).Select(node => world.Begin(() => RepeatAsync(node, purses), node)),
+            .. Enumerable.Range(0, 6).Select(pair => world.Begin(
+                () => RepeatAsync(pair % 3, [purses[pair], purses[11 - pair]]), pair % 3)),
+        ];
+        world.Stage.Until(() => callers.All(caller => caller.IsCompleted));
+
+        Assert.All(callers, caller => caller.GetAwaiter().GetResult());
+        Assert.All(purses, purse => Assert.Equal(1 + (4 * 8), world.Add(purse, 0)));
+    });
+
     [Theory]
     [InlineData("anna", null)]
     [InlineData("Anna", "555")]

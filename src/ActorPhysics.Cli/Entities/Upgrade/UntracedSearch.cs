@@ -7,7 +7,7 @@ namespace ActorPhysics.Cli.Entities.Upgrade;
 internal static class UntracedSearch
 {
     private const int MaxEntities = 100;
-    private const string Help = "see \"Erasures of release 0.4.0\" in docs/operations/scrub.md";
+    private const string Help = "see \"Erasures of 0.4.0\" in docs/operations/upgrading-older.md";
 
     /// <summary>Returns a sentence for each kind of finding.</summary>
     public static async Task<List<string>> RunAsync(ActorPhysicsClient client, CancellationToken cancellation)

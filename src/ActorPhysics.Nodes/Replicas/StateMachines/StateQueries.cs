@@ -68,9 +68,11 @@ internal sealed class StateQueries(StateContents state)
                 return QueryOutcome.Refused;
             }
 
-            LogTime since = LogTime.Max(state.Past.Since, state.Parts.Rewind.FirstMoment);
+            IReplicatedStateMachine? kept = state.Past.Use(moment);
+            LogTime first = kept is not null && moment < state.Past.Since ? moment : state.Past.Since;
+            LogTime since = LogTime.Max(first, state.Parts.Rewind.FirstMoment);
             LogTime? doubt = moment < state.Time ? state.Desk?.InDoubtSince(query, moment) : null;
-            IReplicatedStateMachine? then = moment < state.Time && moment >= since && doubt is null ? state.Past.At(moment) : null;
+            IReplicatedStateMachine? then = moment < state.Time && moment >= since && doubt is null ? kept : null;
             if (then is null)
             {
                 answer.Write(new MomentRefusal(since, state.Time, doubt).Encode());

@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Moments;
 using ActorPhysics.Hosts.Tests.Entities.Shop;
 using ActorPhysics.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -104,7 +105,7 @@ public sealed class MovingPageTests(MovingPageTests.Yard yard) : IClassFixture<M
     public async Task A_first_page_that_finds_no_moment_times_out()
     {
         var deadline = new TimeLimit(TimeProvider.System, TimeSpan.FromMilliseconds(1));
-        await Assert.ThrowsAsync<RequestTimedOutException>(() => ListMoments.ReadFirstAsync<int>(
+        await Assert.ThrowsAsync<RequestTimedOutException>(() => Moment.FindAsync(
             Crates.Caller, new(1000), level => throw new SnapshotLostException(level.Moment, default), deadline, CancellationToken.None));
     }
 

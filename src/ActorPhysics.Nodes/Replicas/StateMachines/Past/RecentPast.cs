@@ -16,6 +16,12 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
     /// <summary>How long the past is kept for nobody, in log time.</summary>
     public const ulong UnaskedMs = 60_000;
 
+    /// <summary>How long a moment is kept at most while somebody goes on reading it.</summary>
+    public const ulong LongestUseMs = 15 * 60_000;
+
+    /// <summary>How many moments are kept for their readers alone.</summary>
+    private const int MaxInUse = 256;
+
     // In the order of their times.
     private readonly List<Stretch> _stretches = [];
     private bool _isKept;
@@ -23,9 +29,14 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
     private LogTime _asked;
 
     /// <summary>The machine as it was from one time to just before another, while no command took effect; with the transactions that committed by then and were finished later.</summary>
-    private sealed record Stretch(LogTime From, LogTime Until, IReplicatedStateMachine Machine);
+    private sealed record Stretch(LogTime From, LogTime Until, IReplicatedStateMachine Machine)
+    {
+        public LogTime LastRead { get; set; }
+    }
 
-    /// <summary>The earliest time that can be asked about, once somebody has asked.</summary>
+    /// <summary>
+    /// The earliest time that can be asked about, once somebody has asked. One in use may be earlier.
+    /// </summary>
     public LogTime Since => _since;
 
     /// <summary>Log time is about to move on, and the machine to change: as it is now it was for all the time in between.</summary>
@@ -58,7 +69,14 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
         if (past > 0)
         {
             _since = LogTime.Max(_since, _stretches[past - 1].Until);
-            _stretches.RemoveRange(0, past);
+            int inUse = 0;
+            for (int i = past - 1; i >= 0; i--)
+            {
+                if (!IsInUse(_stretches[i], to) || ++inUse > MaxInUse)
+                {
+                    _stretches.RemoveAt(i);
+                }
+            }
         }
     }
 
@@ -89,7 +107,8 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
             Stretch stretch = _stretches[i];
             if (stretch.From < committed)
             {
-                var later = new Stretch(committed, stretch.Until, MachineCopies.Fork(definition, stretch.Machine)!);
+                var later =
+                    stretch with { From = committed, Machine = MachineCopies.Fork(definition, stretch.Machine)! };
                 _stretches[i] = stretch with { Until = committed };
                 _stretches.Insert(i + 1, later);
                 commands(later.Machine);
@@ -125,6 +144,17 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
         return true;
     }
 
-    /// <summary>The machine as it was at a moment; null when that moment is not kept. It is before the log's time, so nothing more will happen in it but the end of transactions.</summary>
-    public IReplicatedStateMachine? At(LogTime moment) => moment < _since ? null : _stretches.Find(stretch => stretch.From <= moment && moment < stretch.Until)?.Machine;
+    /// <summary>
+    /// The machine as it was at a moment, which is then kept for longer; null if it is not kept. It is before the log's
+    /// time, so nothing more will happen in it but the end of transactions.
+    /// </summary>
+    public IReplicatedStateMachine? Use(LogTime moment)
+    {
+        Stretch? found = _stretches.Find(stretch => stretch.From <= moment && moment < stretch.Until);
+        found?.LastRead = _asked;
+        return found?.Machine;
+    }
+
+    private static bool IsInUse(Stretch stretch, LogTime now) =>
+        now.MillisecondsSince(stretch.LastRead) <= KeptMs && now.MillisecondsSince(stretch.Until) <= LongestUseMs;
 }

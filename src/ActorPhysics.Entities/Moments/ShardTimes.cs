@@ -3,8 +3,9 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Calls;
 
-namespace ActorPhysics.Entities.Calls;
+namespace ActorPhysics.Entities.Moments;
 
 /// <summary>Asks the shards for a time that is not before any write that they have acknowledged.</summary>
 /// <param name="query">Any cheap query that every shard answers.</param>
