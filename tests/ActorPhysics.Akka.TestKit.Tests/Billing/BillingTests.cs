@@ -97,13 +97,14 @@ public sealed class BillingTests
     }
 
     [Fact]
-    public async Task An_id_that_fits_in_no_idempotency_key_is_refused()
+    public async Task A_customer_whose_id_is_not_ascii_is_charged()
     {
         await using var host = new BillingHost();
+        await host.SubscribeAsync("Zoë", ChargeStatus.Succeeded);
 
-        var refusal =
-            await Assert.ThrowsAsync<HttpRequestException>(() => host.SubscribeAsync("Zoë", ChargeStatus.Succeeded));
-        Assert.Equal(HttpStatusCode.Conflict, refusal.StatusCode);
+        await host.AdvanceAsync(days: 32);
+
+        Assert.Single(host.Charges);
     }
 
     [Fact]
