@@ -79,6 +79,12 @@ public sealed class EntityTransaction
     /// <summary>Whether it waits in the client's lane when it reaches a hot entity.</summary>
     internal bool MayJoinLane { get; init; }
 
+    /// <summary>The keys of the attempt before, if it waits in the lane.</summary>
+    internal ByteString[] EarlierKeys { get; init; } = [];
+
+    /// <summary>Whether it has read an entity past another's hold, and so must not commit.</summary>
+    internal bool HasYielded { get; private set; }
+
     /// <summary>The confirmed read of the idempotency key's stored reply. No handler runs until it has found none.</summary>
     internal Task<CallReply?> FirstReply { get; set; } = Task.FromResult<CallReply?>(null);
 
@@ -115,7 +121,7 @@ public sealed class EntityTransaction
     {
         foreach (EntityCopy copy in earlier)
         {
-            _copies[copy.Key.ToStringUtf8()] = new EntityCopy(copy.Key) { CanYield = copy.CanYield };
+            _copies[copy.Key.ToStringUtf8()] = new EntityCopy(copy.Key) ;
         }
 
         return Holds.TakeAsync(
@@ -314,6 +320,7 @@ public sealed class EntityTransaction
             await RequireUnusedKeyAsync().ConfigureAwait(false);
         }
 
+        TransactionRound? round = null;
         if (SeatFor(copy.Key) is { Turn.Task: var turn })
         {
             copy.IsAwaited = true;
@@ -325,13 +332,24 @@ public sealed class EntityTransaction
                 throw new RequestTimedOutException($"The transaction did not get its turn at '{copy.Key.ToStringUtf8()}'.");
             }
 
-            if ((await turn.ConfigureAwait(false))?.TryShare(copy) == true)
+            round = await turn.ConfigureAwait(false);
+            if (round?.TryShare(copy) == true)
             {
                 return;
             }
         }
 
-        await copy.LoadAsync(_entities.Caller, _hold, yields: false, _deadline, _cancellation).ConfigureAwait(false);
+        // The entity's holder may be waiting for what this attempt, or its round, holds.
+        bool yields = (_hold.DurationMs > 0 || round is not null) && Caller.Upgraded.Own(copy.Key);
+        await copy.LoadAsync(Caller, _hold, yields, _deadline, _cancellation).ConfigureAwait(false);
+        if (copy.HasYielded)
+        {
+            // The body goes on, so that the next attempt knows all its entities.
+            HasYielded = true;
+            Seat?.Offer.TrySetResult(null);
+            EntityRow row = await Caller.LoadAsync(copy.Key, _deadline.Remaining, _cancellation).ConfigureAwait(false);
+            copy.Begin(Caller, row);
+        }
     }
 
     /// <summary>Joins the lane at the first hot entity. From then on every entity waits for the turn, since the round may have changed it.</summary>
@@ -340,9 +358,10 @@ public sealed class EntityTransaction
         TransactionLane lane = _entities.Caller.Lane;
         lock (_copies)
         {
-            if (Seat is null && MayJoinLane && !_hasEnded && lane.HotKeys.Contains(key))
+            if (Seat is null && MayJoinLane && !_hasEnded
+                && EarlierKeys.Prepend(key).FirstOrDefault(lane.HotKeys.Contains) is { } hot)
             {
-                Seat = new Seat(key, Keys, _deadline);
+                Seat = new Seat(hot, [.. Keys, .. EarlierKeys], _deadline);
                 lane.Join(Seat);
             }
 

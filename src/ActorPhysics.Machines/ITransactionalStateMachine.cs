@@ -38,6 +38,12 @@ public interface ITransactionalStateMachine : IReplicatedStateMachine
 
     /// <summary>Whether a query promises only the writes that were acknowledged before it began. Later transactions then cannot starve it.</summary>
     internal bool PassesLaterLocks(ReadOnlySpan<byte> query) => false;
+
+    /// <summary>
+    /// Returns the result that a command will have at its transaction's commit, if that is certain without applying
+    /// it and is no objection; otherwise null. No other command of the part has the same key.
+    /// </summary>
+    internal byte[]? ForeseeResult(in ApplyContext context, ReadOnlySpan<byte> command) => null;
 }
 
 /// <summary>

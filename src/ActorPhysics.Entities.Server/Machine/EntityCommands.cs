@@ -50,6 +50,22 @@ internal static class EntityCommands
         return wasErased ? Verdict.Conflict : CheckVersion(row, commit);
     }
 
+    /// <summary>True only if the commit would succeed now. It changes nothing.</summary>
+    public static bool WillCommit(EntityTables tables, ReadOnlySpan<byte> entity, Commit commit)
+    {
+        try
+        {
+            bool hasPatch = commit.Outcomes.Any(static each => each.HasPatch);
+            EntityRow row = hasPatch ? tables.Rows.ReadForCommit(entity) : tables.Rows.ReadHead(entity);
+            return commit.Outcomes is [{ Settles: null }, ..] && Check(tables, entity, row, commit) == Verdict.Done
+                && TryExpandPatches(row, commit, tables.Rows.Memory, out _);
+        }
+        finally
+        {
+            tables.Rows.Memory.Release();
+        }
+    }
+
     /// <returns><see cref="Verdict.Unspecified"/> if a patch does not fit its state, or the patches give too much.</returns>
     public static Verdict Commit(EntityTables tables, in ApplyContext context, ByteString key, Commit commit)
     {

@@ -264,6 +264,14 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     bool ITransactionalStateMachine.PassesLaterLocks(ReadOnlySpan<byte> query) => !TryGetQueryKey(query, out _);
 
+    /// <summary>Earlier versions voted by a trial, in which one command's expiries could change another's verdict.</summary>
+    byte[]? ITransactionalStateMachine.ForeseeResult(in ApplyContext context, ReadOnlySpan<byte> command) =>
+        context.MachineVersion >= EntityVersions.Release07
+        && EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
+        && EntityCommands.WillCommit(Tables, request.Key.Span, commit)
+            ? [(byte)Verdict.Done]
+            : null;
+
     public IStateCapture Capture() => store.Capture();
 
     public void Restore(Stream snapshot)

@@ -40,6 +40,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     public TransactionLane Lane => LazyInitializer.EnsureInitialized(ref field, () => new TransactionLane(this));
 
+    public UpgradedShards Upgraded => LazyInitializer.EnsureInitialized(ref field, () => new UpgradedShards(this));
+
     /// <summary>Whether this is a node's own client, so that its transactions run the nodes' code.</summary>
     public bool IsOfNode { get; init; }
 

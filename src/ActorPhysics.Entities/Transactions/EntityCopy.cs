@@ -27,9 +27,6 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>As it was read; null until then.</summary>
     public EntityRow? Row { get; private set; }
 
-    /// <summary>Whether an earlier load has shown that the entity's shard knows <see cref="Hold.Yields"/>.</summary>
-    public bool CanYield { get; set; }
-
     /// <summary>Whether its last load has yielded.</summary>
     public bool HasYielded { get; private set; }
 
@@ -61,7 +58,8 @@ internal sealed class EntityCopy(ByteString key)
     {
         try
         {
-            var wanted = new Hold(hold) { RunsOnNodes = true, Yields = yields, Name = CanYield ? hold.Name : "" };
+            bool isNamed = hold.DurationMs > 0 && caller.Upgraded.Own(key);
+            var wanted = new Hold(hold) { RunsOnNodes = true, Yields = yields, Name = isNamed ? hold.Name : "" };
             var load = new EntityCall { Key = key, Load = wanted };
             IsAwaited = true;
             Reply<ReadOnlyMemory<byte>> loaded = await SendAsync(caller, load, limit, cancellation).ConfigureAwait(false);
@@ -74,7 +72,7 @@ internal sealed class EntityCopy(ByteString key)
                 return;
             }
 
-            CanYield = row.MachineVersion >= EntityVersions.Release07;
+            caller.Upgraded.OnLoaded(key, row);
             Begin(caller, row);
         }
         catch (OutcomeUnknownException)
@@ -169,7 +167,7 @@ internal sealed class EntityCopy(ByteString key)
     /// <summary>Only what was read. A handler that the body has left running may still change this copy.</summary>
     public EntityCopy WithoutChanges()
     {
-        var read = new EntityCopy(key) { Commit = CommitWithoutOutcomes(), CanYield = CanYield };
+        var read = new EntityCopy(key) { Commit = CommitWithoutOutcomes() };
         read.Begin(Row!, FirstState);
         return read;
     }

@@ -16,7 +16,9 @@ internal static class Holds
     {
         for (int next = 0; next < copies.Length;)
         {
-            EntityCopy[] tried = next == copies.Length - 1 ? [] : [.. copies[next..].TakeWhile(copy => copy.CanYield)];
+            EntityCopy[] tried = next == copies.Length - 1
+                ? []
+                : [.. copies.Skip(next).TakeWhile(copy => caller.Upgraded.Own(copy.Key))];
             await Task.WhenAll(tried.Select(copy => load(copy, true))).ConfigureAwait(false);
             int taken = tried.TakeWhile(static copy => !copy.HasYielded).Count();
             next += taken;

@@ -9,7 +9,7 @@ internal sealed class HotKeys(TimeProvider clock)
 
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<ByteString, (int Aborts, long At, bool CanYield)> _keys = [];
+    private readonly Dictionary<ByteString, (int Aborts, long At)> _keys = [];
 
     /// <summary>The simulator lowers it, because its few clients seldom collide.</summary>
     public int AbortsUntilHot { get; set; } = 3;
@@ -22,17 +22,8 @@ internal sealed class HotKeys(TimeProvider clock)
         }
     }
 
-    /// <inheritdoc cref="EntityCopy.CanYield"/>
-    public bool CanYield(ByteString key)
-    {
-        lock (_keys)
-        {
-            return _keys.GetValueOrDefault(key).CanYield;
-        }
-    }
-
     /// <summary>An attempt that changed these entities was aborted. Nobody says over which of them.</summary>
-    public void NoteAbort(IEnumerable<EntityCopy> changed)
+    public void NoteAbort(IEnumerable<ByteString> changed)
     {
         lock (_keys)
         {
@@ -41,10 +32,9 @@ internal sealed class HotKeys(TimeProvider clock)
                 _keys.Clear();
             }
 
-            foreach (EntityCopy copy in changed)
+            foreach (ByteString key in changed)
             {
-                int aborts = Math.Min(AbortsOf(copy.Key) + 1, AbortsUntilHot);
-                _keys[copy.Key] = (aborts, clock.GetTimestamp(), copy.CanYield);
+                _keys[key] = (Math.Min(AbortsOf(key) + 1, AbortsUntilHot), clock.GetTimestamp());
             }
         }
     }
@@ -54,14 +44,13 @@ internal sealed class HotKeys(TimeProvider clock)
     {
         lock (_keys)
         {
-            if (_keys.TryGetValue(key, out (int Aborts, long, bool CanYield) known))
+            if (_keys.TryGetValue(key, out (int Aborts, long) known))
             {
-                _keys[key] = (known.Aborts, clock.GetTimestamp(), known.CanYield);
+                _keys[key] = (known.Aborts, clock.GetTimestamp());
             }
         }
     }
 
     private int AbortsOf(ByteString key) =>
-        _keys.TryGetValue(key, out (int Aborts, long At, bool) known)
-        && clock.GetElapsedTime(known.At) < Memory ? known.Aborts : 0;
+        _keys.TryGetValue(key, out (int Aborts, long At) known) && clock.GetElapsedTime(known.At) < Memory ? known.Aborts : 0;
 }

@@ -21,12 +21,12 @@ internal sealed record Offer(EntityCopy[] Copies, TransactionStep? Receipt)
 
 /// <summary>One attempt's place in the <see cref="TransactionLane"/>. Each of its tasks is completed once, by whoever comes first.</summary>
 /// <param name="hotKey">The entity for which it waits.</param>
-/// <param name="readKeys">Those that it had asked for by then.</param>
-internal sealed class Seat(ByteString hotKey, ByteString[] readKeys, TimeLimit deadline)
+/// <param name="keys">All that it had asked for by then, also in the attempt before.</param>
+internal sealed class Seat(ByteString hotKey, ByteString[] keys, TimeLimit deadline)
 {
     public ByteString HotKey => hotKey;
 
-    public ByteString[] ReadKeys => readKeys;
+    public ByteString[] Keys => keys;
 
     public TimeLimit Deadline => deadline;
 

@@ -63,8 +63,8 @@ internal sealed class TransactionLane(EntityCaller caller)
         while (PeekSeats() is { Length: > 0 } seats)
         {
             var round = new TransactionRound(caller);
-            IEnumerable<ByteString> hot = seats.Select(seat => seat.HotKey).Concat(_lastShared.Where(HotKeys.Contains));
-            await round.LoadAsync(hot, seats.SelectMany(seat => seat.ReadKeys), new TimeLimit(caller.Clock, ShardTime)).ConfigureAwait(false);
+            IEnumerable<ByteString> keys = seats.SelectMany(seat => seat.Keys).Concat(_lastShared.Where(HotKeys.Contains));
+            await round.LoadAsync(keys, new TimeLimit(caller.Clock, ShardTime)).ConfigureAwait(false);
             foreach (Seat seat in seats.Where(seat => !round.HasHold(seat.HotKey)))
             {
                 seat.Offer.TrySetResult(null);

@@ -17,7 +17,6 @@ internal sealed class TransactionRound(EntityCaller caller)
     private const uint HoldMs = 2000;
 
     private readonly Dictionary<ByteString, EntityCopy> _copies = [];
-    private readonly Dictionary<ByteString, ulong> _versions = [];
     private readonly Dictionary<ByteString, int> _writers = [];
     private readonly List<TransactionStep> _receipts = [];
     private readonly List<EntityCopy> _held = [];
@@ -31,23 +30,17 @@ internal sealed class TransactionRound(EntityCaller caller)
     /// <summary>The entities that more than one of its transactions have changed.</summary>
     public IEnumerable<ByteString> SharedKeys => _writers.Where(each => each.Value > 1).Select(each => each.Key);
 
-    /// <summary>
-    /// Holds the hot entities, in the order that all transactions keep. Then it reads the others again, so that one outdated read does not abort all.
-    /// </summary>
-    public async Task LoadAsync(IEnumerable<ByteString> hot, IEnumerable<ByteString> others, TimeLimit limit)
+    /// <summary>An entity that cannot be read is left to the transactions, which then meet the failure themselves.</summary>
+    public async Task LoadAsync(IEnumerable<ByteString> keys, TimeLimit limit)
     {
-        _held.AddRange(hot.Distinct().OrderBy(key => key.ToStringUtf8(), StringComparer.Ordinal)
-            .Select(key => new EntityCopy(key) { CanYield = caller.Lane.HotKeys.CanYield(key) }));
+        _held.AddRange(keys.Distinct().OrderBy(key => key.ToStringUtf8(), StringComparer.Ordinal)
+            .Select(key => new EntityCopy(key)));
         await Holds.TakeAsync(caller, _hold, [.. _held], (copy, yields) => HoldAsync(copy, yields, limit))
             .ConfigureAwait(false);
         lock (_copies)
         {
             _held.FindAll(copy => copy.Row is not null).ForEach(copy => _copies.Add(copy.Key, copy));
         }
-
-        // An entity that cannot be read is left to the transactions, which then meet the failure themselves.
-        ByteString[] rest = [.. others.Except(_held.Select(copy => copy.Key))];
-        await Task.WhenAll(rest.Select(key => ReadVersionAsync(key, limit))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public bool HasHold(ByteString key) => _held.Exists(copy => copy.Key == key && copy.Row is not null);
@@ -61,7 +54,6 @@ internal sealed class TransactionRound(EntityCaller caller)
             {
                 copy.Begin(own.Row!, own.State);
                 copy.LastRecorder = own.LastRecorder;
-                copy.CanYield = own.CanYield;
                 copy.IsAwaited = false;
             }
 
@@ -106,20 +98,9 @@ internal sealed class TransactionRound(EntityCaller caller)
         }
     }
 
-    /// <summary>It asks the shard itself. At the entity it could wait for the hold of a transaction that waits for this round.</summary>
-    private async Task ReadVersionAsync(ByteString key, TimeLimit limit)
-    {
-        ulong version = (await caller.LoadAsync(key, limit.Remaining, CancellationToken.None).ConfigureAwait(false)).Version;
-        lock (_copies)
-        {
-            _versions.Add(key, version);
-        }
-    }
-
     private bool IsOutdated(EntityCopy copy) => _copies.TryGetValue(copy.Key, out EntityCopy? own)
-        ? own.Row!.Version != copy.Row!.Version || own.State.Bytes != copy.FirstState.Bytes
-            || (own.State.Items is { HasEdits: true } edited && edited != copy.FirstState.Items)
-        : _versions.TryGetValue(copy.Key, out ulong version) && version != copy.Row!.Version;
+        && (own.Row!.Version != copy.Row!.Version || own.State.Bytes != copy.FirstState.Bytes
+            || (own.State.Items is { HasEdits: true } edited && edited != copy.FirstState.Items));
 
     private void Merge(EntityCopy copy)
     {

@@ -59,7 +59,7 @@ internal sealed class TransactionRunner<T>(
 
     private async Task<T> RunAttemptsAsync(TransactionReport report)
     {
-        EntityTransaction attempt = BeginAttempt(UnconfirmedLoads.NewHold(Caller.Runtime));
+        EntityTransaction attempt = BeginAttempt(UnconfirmedLoads.NewHold(Caller.Runtime), earlierKeys: []);
         EntityCopy[] held = [];
         int timeouts = 0;
         for (int number = 1; ; number++)
@@ -101,8 +101,8 @@ internal sealed class TransactionRunner<T>(
                 && Array.Exists(attempt.Keys, Caller.Lane.HotKeys.Contains);
             held = usesLane ? [] : attempt.Copies;
             uint holdMs = usesLane ? 0 : (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds));
-            attempt = BeginAttempt(
-                new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs, Name = report.Name });
+            var hold = new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs, Name = report.Name };
+            attempt = BeginAttempt(hold, usesLane ? attempt.Keys : []);
         }
     }
 
@@ -121,10 +121,11 @@ internal sealed class TransactionRunner<T>(
     }
 
     /// <summary>An attempt that holds entities must not wait in the lane, whose round may wait for them.</summary>
-    private EntityTransaction BeginAttempt(Hold hold) =>
+    private EntityTransaction BeginAttempt(Hold hold, ByteString[] earlierKeys) =>
         new(entities, hold, _deadline, cancellation)
         {
             MayJoinLane = hold.DurationMs == 0,
+            EarlierKeys = earlierKeys,
             Journal = key?.NewJournal(),
         };
 
@@ -150,6 +151,11 @@ internal sealed class TransactionRunner<T>(
             if (failure is { SourceException: RequestTimedOutException or OperationCanceledException })
             {
                 failure.Throw();
+            }
+
+            if (attempt.HasYielded)
+            {
+                return null;
             }
 
             offer = OfferOf(attempt, result, failure);
@@ -265,7 +271,7 @@ internal sealed class TransactionRunner<T>(
         TransactionOutcome outcome = await Caller.Transactions.ExecuteAsync(steps, _deadline.Remaining, cancellation).ConfigureAwait(false);
         if (outcome.Fate == TransactionFate.Aborted)
         {
-            Caller.Lane.HotKeys.NoteAbort(offer.Copies.Where(copy => copy.Commit!.Outcomes.Count > 0));
+            Caller.Lane.HotKeys.NoteAbort(offer.Copies.Where(copy => copy.Commit!.Outcomes.Count > 0).Select(copy => copy.Key));
         }
 
         return outcome;

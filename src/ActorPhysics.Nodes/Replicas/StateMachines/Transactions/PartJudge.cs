@@ -145,7 +145,7 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
     public PartComplaint? Try(in ApplyContext context, PartOrder order, PartKeys keys, out ImmutableArray<ReadOnlyMemory<byte>> results)
     {
         results = [];
-        if (order.Commands.Length == 0)
+        if (order.Commands.Length == 0 || TryForesee(context, order, keys, out results))
         {
             return null;
         }
@@ -237,6 +237,32 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
 
         results = told.MoveToImmutable();
         return null;
+    }
+
+    private bool TryForesee(
+        in ApplyContext context, PartOrder order, PartKeys keys, out ImmutableArray<ReadOnlyMemory<byte>> results)
+    {
+        results = [];
+        if (_transactional is null || keys.Written.Length != order.Commands.Length)
+        {
+            return false;
+        }
+
+        var foreseen = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>(order.Commands.Length);
+        int bytes = 0;
+        foreach (ReadOnlyMemory<byte> command in order.Commands)
+        {
+            if (_transactional.ForeseeResult(context.For(machine), command.Span) is not { } result
+                || (bytes += result.Length) > TransactionLimits.MaxResultBytes)
+            {
+                return false;
+            }
+
+            foreseen.Add(result);
+        }
+
+        results = foreseen.MoveToImmutable();
+        return true;
     }
 
     private bool TryRemember(ImmutableArray<SpaceKey> keys, out object?[] held)
